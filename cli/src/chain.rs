@@ -6,7 +6,7 @@ use althing_local_edge::{LocalNode, LocalView};
 use althing_operator::governance::{Act, ChainView, by_account, keep_newest, rpc, sign_acts};
 use althing_operator::name::{GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
-use althing_operator::plan::NodeReport;
+use althing_types::status::NodeStatus;
 use althing_types::{B256, GroupId};
 use anyhow::Context;
 use serde_json::{Value, json};
@@ -38,7 +38,7 @@ pub(crate) async fn fetch_chains(
 pub(crate) async fn fetch_reports(
     view: &LocalView,
     namespace: &Namespace,
-) -> anyhow::Result<BTreeMap<NodeName, NodeReport>> {
+) -> anyhow::Result<BTreeMap<NodeName, NodeStatus>> {
     let request = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let mut all = BTreeMap::new();
     for node in running(view, namespace)? {
@@ -47,7 +47,7 @@ pub(crate) async fn fetch_reports(
         let Ok::<Value, _>(mut answer) = client.post("/", &request).await else {
             continue;
         };
-        if let Ok(report) = serde_json::from_value::<NodeReport>(answer["result"].take()) {
+        if let Ok(report) = serde_json::from_value::<NodeStatus>(answer["result"].take()) {
             all.insert(node.process.node, report);
         }
     }

@@ -16,6 +16,7 @@ use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::status::ObjectRef;
 use althing_types::genesis::parse_canonical;
+use althing_types::rpc_code::{NOT_ON_ALLOWLIST, OVER_RATE, UNAUTHORIZED};
 use althing_types::{B256, Genesis};
 use anyhow::{Context, anyhow, bail};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -31,8 +32,6 @@ use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
 use crate::tunnels::{Connection, Endpoint, Tunnels, no_answer};
 
-/// A node's error code for a client that it does not admit.
-const UNAUTHORIZED: i64 = 4100;
 /// How long a node may take to answer a page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long it may take to change one of its groups: it waits for the requests under way.
@@ -329,7 +328,9 @@ fn published_trust(manifests: &NamespaceManifests, node: &NodeName) -> Option<St
 fn is_restricted(answer: &Value) -> bool {
     match answer.as_array() {
         Some(batch) => batch.iter().any(is_restricted),
-        None => matches!(answer["error"]["code"].as_i64(), Some(UNAUTHORIZED | -40011 | -40012)),
+        None => [UNAUTHORIZED, OVER_RATE, NOT_ON_ALLOWLIST]
+            .into_iter()
+            .any(|code| answer["error"]["code"] == code),
     }
 }
 

@@ -6,7 +6,7 @@ mod manifests;
 
 use althing_cli::status::{Answer, Answers};
 use althing_operator::name::NodeName;
-use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{GroupId, NodeId};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -34,18 +34,18 @@ pub(crate) fn healthy() -> (NamespaceSnapshot, Answers) {
         read_errors: vec![],
     };
     let sealers: Vec<NodeId> = (0..4).map(|it| format!("{it}").repeat(128).parse().unwrap()).collect();
-    let group = GroupReport {
+    let group = GroupStatus {
         height: 7,
         role: Some(GroupRole::Sealer),
         in_sync: true,
         leader: sealers.last().copied(),
         live: sealers.iter().copied().collect(),
         sealers,
-        ..GroupReport::default()
+        ..GroupStatus::default()
     };
-    let report = NodeReport {
+    let report = NodeStatus {
         groups: [(GroupId::try_from(1).unwrap(), group)].into(),
-        ..NodeReport::default()
+        ..NodeStatus::default()
     };
     let answer = Answer {
         report: Ok(report),
@@ -55,7 +55,7 @@ pub(crate) fn healthy() -> (NamespaceSnapshot, Answers) {
 }
 
 /// The report of a node about its group.
-pub(crate) fn group_report(answers: &mut Answers, node: usize) -> &mut GroupReport {
+pub(crate) fn group_report(answers: &mut Answers, node: usize) -> &mut GroupStatus {
     let report = answers.get_mut(&node_name(node)).unwrap().report.as_mut().unwrap();
     report.groups.values_mut().next().unwrap()
 }

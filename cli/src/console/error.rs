@@ -1,20 +1,16 @@
 //! Why a command has no answer.
 
+use althing_types::rpc_code::{NO_STATE, PRUNED, SYNCING};
 use serde_json::Value;
 
 use super::codes;
 use super::parse::ParseError;
 use crate::outcome::describe_error;
 
-/// The code of a node's error about old blocks that it lacks. The error's data is its oldest block.
-pub const PRUNED: i64 = 4_444;
-/// The code of the error from a node that does not serve a method, such as one whose traces are switched off.
-pub const NOT_SERVED: i64 = -32_601;
-
 /// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
 /// (docs/json-rpc.md, "History that a node lacks").
 pub fn is_missing_history(error: &Value) -> bool {
-    error["code"] == PRUNED || matches!(error["data"].as_str(), Some("NoState" | "Syncing"))
+    error["code"] == PRUNED || matches!(error["data"].as_str(), Some(NO_STATE | SYNCING))
 }
 
 #[derive(Debug, thiserror::Error)]

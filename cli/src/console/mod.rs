@@ -42,6 +42,6 @@ pub mod decoding {
 
 pub use args::{ABOUT, ConsoleArgs};
 pub use backend::{Access, ConsoleBackend, RunningNode};
-pub use error::{NOT_SERVED, PRUNED, is_missing_history};
+pub use error::is_missing_history;
 pub(crate) use local::{LocalConsoleArgs, console};
 pub use run::run;

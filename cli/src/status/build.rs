@@ -7,8 +7,8 @@ use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::permissions::in_force;
-use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{GroupId, NodeId};
 
 use super::model::{
@@ -63,7 +63,7 @@ impl NamespaceStatus {
 }
 
 impl Observation {
-    fn reports(&self) -> impl Iterator<Item = (&NodeName, &NodeReport)> {
+    fn reports(&self) -> impl Iterator<Item = (&NodeName, &NodeStatus)> {
         let answers = self.answers.iter();
         answers.filter_map(|(node, answer)| Some((node, answer.report.as_ref().ok()?)))
     }
@@ -78,7 +78,7 @@ impl Observation {
     }
 
     /// The nodes that have opened a group's ledger: the one with the most blocks first, and of equals a healthy member.
-    pub(super) fn by_height(&self, id: GroupId) -> Vec<(&NodeName, &GroupReport)> {
+    pub(super) fn by_height(&self, id: GroupId) -> Vec<(&NodeName, &GroupStatus)> {
         let all = self
             .reports()
             .filter_map(|(node, report)| Some((node, report.groups.get(&id)?)));
@@ -243,7 +243,7 @@ impl Observation {
             // A node that has missed its removal still lists itself.
             Some(_) => ChainRole::Removed,
         };
-        let behind = |open: &GroupReport| group.height.unwrap_or_default().saturating_sub(open.height);
+        let behind = |open: &GroupStatus| group.height.unwrap_or_default().saturating_sub(open.height);
         let mut member = MemberState {
             group: id,
             name: group.name.clone(),
@@ -257,7 +257,7 @@ impl Observation {
             // The report calls a group halted that a person has stopped; the gauge does not.
             halted: gauge(HALTED) > 0.0 || open.is_some_and(|open| open.halted.is_some()),
             abstains: gauge(ABSTAINING) > 0.0,
-            stands_still: open.is_some_and(|open| open.stands_still),
+            stands_still: open.is_some_and(|open| open.stalled),
             forked: open.is_some_and(|open| open.forked_at.is_some()),
             past: open.and_then(|open| open.past.clone()),
             history: open.map(|open| open.history.clone()),

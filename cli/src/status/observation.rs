@@ -8,9 +8,10 @@ use althing_bridge_types::Status;
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, AgentName, GroupName, NodeName};
-use althing_operator::plan::{IdentityKind, NodeReport};
+use althing_operator::plan::IdentityKind;
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::{ConsensusKind, Cryptography};
+use althing_types::status::NodeStatus;
 use althing_types::{Genesis, GroupId};
 use serde::Serialize;
 
@@ -97,7 +98,7 @@ pub type Answers = BTreeMap<NodeName, Answer>;
 /// One node's answer.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
-    pub report: Result<NodeReport, Unreachable>,
+    pub report: Result<NodeStatus, Unreachable>,
     /// Its metrics. They come from another port, which may answer alone.
     pub samples: Vec<Sample>,
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_types::genesis::{ConsensusKind, Cryptography};
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{GroupId, NodeId};
 
@@ -15,11 +15,11 @@ use super::*;
 pub(crate) struct TestNode {
     name: &'static str,
     /// `None` if it is stopped.
-    pub report: Option<GroupReport>,
+    pub report: Option<GroupStatus>,
 }
 
 impl TestNode {
-    pub(crate) fn with(mut self, change: impl FnOnce(&mut GroupReport)) -> Self {
+    pub(crate) fn with(mut self, change: impl FnOnce(&mut GroupStatus)) -> Self {
         change(self.report.as_mut().unwrap());
         self
     }
@@ -41,7 +41,7 @@ pub(crate) fn first_group() -> GroupId {
 
 /// A node that sees only itself live. Unless it is among its sealers it is joining, but `c` observes.
 pub(crate) fn node(name: &'static str, height: Option<u64>, sealers: &[&str]) -> TestNode {
-    let report = height.map(|height| GroupReport {
+    let report = height.map(|height| GroupStatus {
         height,
         role: Some(match name {
             _ if sealers.contains(&name) => GroupRole::Sealer,
@@ -52,7 +52,7 @@ pub(crate) fn node(name: &'static str, height: Option<u64>, sealers: &[&str]) ->
         sealers: sealers.iter().map(|name| id(name)).collect(),
         live: [id(name)].into(),
         in_sync: true,
-        ..GroupReport::default()
+        ..GroupStatus::default()
     });
     TestNode { name, report }
 }
@@ -71,9 +71,9 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
         groups: [first_group()].into(),
     };
     let answer = |node: TestNode| {
-        let report = node.report.map(|group| NodeReport {
+        let report = node.report.map(|group| NodeStatus {
             groups: [(first_group(), group)].into(),
-            ..NodeReport::default()
+            ..NodeStatus::default()
         });
         Answer {
             report: report.ok_or_else(|| Unreachable::Stopped(String::new())),
@@ -185,7 +185,7 @@ fn only_a_sealer_shows_that_sealers_elsewhere_are_gone() {
 fn group_stands_still_only_when_a_member_at_its_head_says_so() {
     let stands_still = |reporter: usize| {
         let mut nodes = [("a", 7), ("b", 5), ("free", 7)].map(|(name, height)| node(name, Some(height), &["a", "b"]));
-        nodes[reporter].report.as_mut().unwrap().stands_still = true;
+        nodes[reporter].report.as_mut().unwrap().stalled = true;
         group(nodes.to_vec()).stands_still
     };
     assert_eq!([0, 1, 2].map(stands_still), [true, false, false]);
@@ -239,7 +239,7 @@ fn sealers_that_answer_are_live_only_when_they_see_each_other() {
 fn member_is_shown_when_the_chain_lists_it_without_files() {
     let mut observation = observation(vec![node("a", Some(7), &["a", "b"]), node("b", Some(0), &[])]);
     observation.nodes.get_mut("b").unwrap().groups.clear();
-    observation.answers.get_mut("b").unwrap().report = Ok(NodeReport::default());
+    observation.answers.get_mut("b").unwrap().report = Ok(NodeStatus::default());
     let scene = NamespaceStatus::of(&observation);
     let member = &scene.node("b").unwrap().groups[0];
     assert_eq!(

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use althing_types::rpc_code::INTERNAL;
 use futures::future::BoxFuture;
 use jsonrpsee::core::middleware::{Batch, BatchEntry, Notification, RpcServiceT};
 use jsonrpsee::server::MethodResponse;
@@ -9,7 +10,7 @@ use jsonrpsee::types::Request;
 
 use crate::batch::{answer_batch, answer_without_calls};
 use crate::dispatch::{Subscriptions, answer};
-use crate::error::{INTERNAL, RpcError};
+use crate::error::RpcError;
 use crate::session::Session;
 
 /// Stands before the library's own service, which is left with the subscriptions.

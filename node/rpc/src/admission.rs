@@ -1,9 +1,10 @@
 //! Admission of a call on any transport: first `sdk_allowlist` and the permission read, then `flow_control.limit_req`.
 
 use althing_types::GroupId;
+use althing_types::rpc_code::{NOT_ON_ALLOWLIST, UNAUTHORIZED};
 
 use crate::backend::{GroupUnavailable, HOW_TO_READ};
-use crate::error::{NOT_ON_ALLOWLIST, RpcError, UNAUTHORIZED};
+use crate::error::RpcError;
 use crate::session::Session;
 
 impl Session {

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use althing_types::rpc_code::UNAVAILABLE;
 use jsonrpsee::core::middleware::{BatchEntry, BatchEntryErr};
 use jsonrpsee::server::{BatchResponseBuilder, MethodResponse};
 use jsonrpsee::types::{ErrorObjectOwned, Id, Request};
 use tokio::time::Instant;
 
 use crate::dispatch::{Subscriptions, admit, execute, observe, params_of, response};
-use crate::error::{RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::limits::Limits;
 use crate::limits::permits::{Permit, PermitPool};
 use crate::methods::Method;

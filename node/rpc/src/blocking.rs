@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use althing_types::rpc_code::{INTERNAL, UNAVAILABLE};
 use althing_types::{B256, Bytes};
 use tokio::time::Instant;
 
 use crate::backend::{Cancel, GroupBackend, SubmitError};
-use crate::error::{INTERNAL, RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::limits::permits::{Permit, PermitPool};
 use crate::session::Session;
 

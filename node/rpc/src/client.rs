@@ -14,6 +14,7 @@ use std::sync::Arc;
 use althing_types::NodeId;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::permissions::Grantees;
+use althing_types::rpc_code::UNAUTHORIZED;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
 use parking_lot::Mutex;
@@ -21,7 +22,7 @@ use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 
 use crate::backend::{GroupBackend, GroupUnavailable};
-use crate::error::{RpcError, UNAUTHORIZED};
+use crate::error::RpcError;
 use crate::limits::flow_control::FlowControl;
 use crate::token::AdminToken;
 

@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use althing_types::rpc_code::{INVALID_REQUEST, UNAVAILABLE};
 use http::{HeaderValue, StatusCode, header};
 use hyper::body::Body as _;
 use hyper::server::conn::http1;
@@ -23,7 +24,7 @@ use tower::{Service, ServiceExt};
 use tower_http::cors::CorsLayer;
 
 use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
-use crate::error::{INVALID_REQUEST, RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::http::body;
 use crate::http::error::{refusal, refuse_connection};
 use crate::http::websocket::WholeMessages;

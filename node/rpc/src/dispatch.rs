@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use althing_types::rpc_code::{INTERNAL, METHOD_NOT_FOUND};
 use futures::future::BoxFuture;
 use jsonrpsee::server::{MethodResponse, ResponsePayload};
 use jsonrpsee::types::{ErrorObjectOwned, Request};
@@ -12,7 +13,7 @@ use tokio::time::Instant;
 
 use crate::backend::Cancel;
 use crate::blocking;
-use crate::error::{INTERNAL, METHOD_NOT_FOUND, RpcError};
+use crate::error::RpcError;
 use crate::limits::permits::PermitPool;
 use crate::methods::{Method, method};
 use crate::metrics::{OTHER, RequestOutcome};

@@ -1,47 +1,13 @@
 //! RPC errors, with the codes and texts that Ethereum's and FISCO's tools expect.
 
 use althing_types::Part;
-use althing_types::transaction::DUPLICATE;
+use althing_types::rpc_code::{
+    DUPLICATE, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND, NOT_ON_ALLOWLIST,
+    PRUNED, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
+};
 use jsonrpsee::types::ErrorObjectOwned;
 
 use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
-
-/// The request is no JSON-RPC request.
-pub(crate) const INVALID_REQUEST: i32 = -32600;
-/// There is no such method.
-pub(crate) const METHOD_NOT_FOUND: i32 = -32601;
-/// The parameters are wrong.
-pub(crate) const INVALID_PARAMS: i32 = -32602;
-/// The node failed.
-pub(crate) const INTERNAL: i32 = -32603;
-/// Ethereum's catch-all; tools match the text.
-pub(crate) const SERVER: i32 = -32000;
-/// Something named does not exist (EIP-1474).
-pub(crate) const NOT_FOUND: i32 = -32001;
-/// Not available now, or not in time (EIP-1474).
-pub(crate) const UNAVAILABLE: i32 = -32002;
-/// The group cannot do that (EIP-1474).
-pub(crate) const UNSUPPORTED: i32 = -32004;
-/// More than a limit allows (EIP-1474).
-pub(crate) const LIMIT_EXCEEDED: i32 = -32005;
-/// The client may not ask that (EIP-1193's number for it).
-pub(crate) const UNAUTHORIZED: i32 = 4100;
-/// The request is too long, as the transport numbers it.
-pub(crate) const OVERSIZED: i32 = -32007;
-/// FISCO's code for a request beyond `flow_control.limit_req`, also from Ethereum's methods.
-pub(crate) const OVER_RATE: i32 = -40011;
-/// Likewise for a client that is not on a group's `sdk_allowlist`.
-pub(crate) const NOT_ON_ALLOWLIST: i32 = -40012;
-/// go-ethereum's code for blocks and receipts that a node has dropped. The data is the oldest block.
-const PRUNED: i32 = 4444;
-/// `REVERT`, with the revert data.
-const REVERTED: i32 = 3;
-
-/// The data of the error about a state that the node lacks. It is shorter than a selector in hex, so that no client takes it for a
-/// contract's own error.
-const NO_STATE: &str = "NoState";
-/// The data of the error about a block that the node does not have yet.
-const SYNCING: &str = "Syncing";
 
 /// An error answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -45,7 +45,6 @@ mod token;
 mod types;
 mod work;
 
-pub use administration::status_object;
 pub use channel::ChannelConfig;
 pub use client::{Client, ListenerTls};
 pub use http::origins::Origins;

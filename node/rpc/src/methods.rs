@@ -1,9 +1,11 @@
 //! The table of all methods. Any other name fails with -32601.
 
+use althing_types::rpc_code::OVERSIZED;
+
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::error::{OVERSIZED, RpcError};
+use crate::error::RpcError;
 use crate::http::websocket::OVER_LONG;
 use crate::session::{Answer, Call, Session};
 use crate::work::{Params, Work};

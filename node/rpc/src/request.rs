@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use althing_types::rpc_code::{INVALID_REQUEST, NOT_FOUND};
 use http::{HeaderValue, Method, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::backend::GroupUnavailable;
 use crate::connection::Connection;
-use crate::error::{INVALID_REQUEST, NOT_FOUND, RpcError};
+use crate::error::RpcError;
 use crate::eth::{MissedHeads, may_cache};
 use crate::http::error::refusal;
 use crate::http::path::Path;

@@ -2,12 +2,13 @@
 
 use std::io::{self, Write};
 
+use althing_types::rpc_code::INTERNAL;
 use jsonrpsee::types::error::{OVERSIZED_RESPONSE_CODE, OVERSIZED_RESPONSE_MSG};
 use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::error::{INTERNAL, RpcError};
+use crate::error::RpcError;
 
 /// A result of more bytes is long.
 const LONG_BYTES: usize = 1 << 20;

@@ -4,12 +4,13 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 
 use althing_types::GroupId;
+use althing_types::rpc_code::{INTERNAL, NOT_FOUND, UNAVAILABLE};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
-use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::eth::{FilterStore, NonceQueries, ReceiptWaits};
 use crate::fisco::proof_trees::ProofTrees;
 use crate::http::origins::Origins;

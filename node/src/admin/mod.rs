@@ -10,7 +10,6 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use althing_rpc::backend::NodeBackend;
-use althing_rpc::status_object;
 use althing_types::GroupId;
 use axum::Router;
 use axum::extract::{Query, State};
@@ -156,7 +155,7 @@ async fn status(State(admin): State<Admin>, headers: HeaderMap) -> Response {
         let why = "/status is not for web pages: ask at an IP address or at localhost, without an Origin\n";
         return (StatusCode::FORBIDDEN, why).into_response();
     }
-    let object = admin.node.upgrade().map(|node| status_object(node.status()));
+    let object = admin.node.upgrade().map(|node| node.status());
     match object.and_then(|object| serde_json::to_string(&object).ok()) {
         Some(text) => ([(header::CONTENT_TYPE, "application/json")], text).into_response(),
         None => (StatusCode::SERVICE_UNAVAILABLE, "the node is stopping\n").into_response(),

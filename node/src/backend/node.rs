@@ -6,9 +6,9 @@ use std::sync::Arc;
 use althing_network::NetworkHandle;
 use althing_rpc::amop::Amop;
 use althing_rpc::backend::{
-    BundleExchange, CertificateStatus, ClientVersion, GroupBackend, GroupLifecycle, GroupStatus, GroupUnavailable,
-    NodeBackend, NodeStatus, PeerInfo, SignedBundle,
+    BundleExchange, ClientVersion, GroupBackend, GroupLifecycle, GroupUnavailable, NodeBackend, PeerInfo, SignedBundle,
 };
+use althing_types::status::{CertificateStatus, GroupStatus, NodeStatus, TlsStatus};
 use althing_types::{B256, GroupId, NodeId};
 
 use super::group::GroupRpc;
@@ -177,10 +177,12 @@ impl NodeBackend for NodeRpc {
         NodeStatus {
             version: VERSION.to_owned(),
             protocol_version: crate::release::Release::running().versions.newest(),
-            node_id: self.facts.network.node_id(),
+            node_id: Some(self.facts.network.node_id()),
             started_at: self.facts.started_at,
-            certificates: own_certificates(&self.facts.network),
-            peers: self.facts.network.peers().iter().map(certificates_of).collect(),
+            tls: TlsStatus {
+                certificates: Some(own_certificates(&self.facts.network)),
+                peers: self.facts.network.peers().iter().map(certificates_of).collect(),
+            },
             groups: opening.chain(failed).chain(running).collect(),
             stores: self.facts.groups.stores.statuses(),
             backups,

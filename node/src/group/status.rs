@@ -6,8 +6,8 @@ use althing_governance::Subject;
 use althing_network::PeerAddress;
 use althing_replica::txpool::STANDSTILL_MS;
 use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
-use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
+use althing_types::status::{GroupRole, GroupStatus};
 
 use super::Group;
 
@@ -107,10 +107,8 @@ impl Group {
         GroupStatus {
             genesis_hash: Some(self.ledger().genesis_hash()),
             settings_digest: self.settings_digest(),
-            head: Some(Head {
-                height: head.height,
-                hash: head.hash,
-            }),
+            height: head.height,
+            block_hash: Some(head.hash),
             view: consensus.view,
             leader: consensus.leader,
             sealers: consensus.sealers.as_slice().to_vec(),
@@ -125,9 +123,9 @@ impl Group {
             forked_at: self.forked_at(),
             past: self.past(),
             history: self.history(),
-            stands_still: self.standstill_ms() >= STANDSTILL_MS,
+            stalled: self.standstill_ms() >= STANDSTILL_MS,
             ticket: self.abstains().then(|| self.ticket()),
-            live,
+            live: live.into_iter().collect(),
             peers: consensus.connected.len() as u64,
         }
     }

@@ -3,8 +3,9 @@
 
 use althing_consensus::ConsensusStatus;
 use althing_replication::sync::SyncView;
-use althing_rpc::backend::{GroupStatus, SyntheticViews};
+use althing_rpc::backend::SyntheticViews;
 use althing_types::NodeId;
+use althing_types::status::GroupStatus;
 
 use super::Group;
 
@@ -35,7 +36,7 @@ fn pulse(
     // An observer that reaches too few sealers to count them has its uplink's word.
     let has_quorum = sealers.iter().filter_map(working).count() >= consensus.quorum()
         || (!consensus.quorum_connected() && sync.uplink.is_some());
-    let group_works = has_quorum && status.halted.is_none() && !status.stands_still;
+    let group_works = has_quorum && status.halted.is_none() && !status.stalled;
     let seconds = |ms: Option<u64>| ms.filter(|_| group_works).map_or(0, |ms| ms / 1_000);
     SyntheticViews {
         own: seconds(status.in_sync.then_some(now_ms)),
@@ -89,9 +90,9 @@ mod tests {
     #[test]
     fn group_has_no_pulse_when_it_could_make_no_block() {
         let none = (0, vec![0; 4]);
-        assert_eq!(pulses(1, |status, _, _| status.live.truncate(2)), none);
+        assert_eq!(pulses(1, |status, _, _| status.live = [1, 2].map(node).into()), none);
         assert_eq!(pulses(1, |_, _, sync| sync.peers[0].1.distance = None), none);
-        assert_eq!(pulses(1, |status, _, _| status.stands_still = true), none);
+        assert_eq!(pulses(1, |status, _, _| status.stalled = true), none);
         assert_eq!(pulses(1, |status, _, _| status.halted = Some(String::new())), none);
     }
 
@@ -99,7 +100,8 @@ mod tests {
     fn observer_behind_one_member_has_a_pulse_while_it_follows() {
         for (uplink, expected) in [(Some(node(2)), (9, vec![0, 2, 0, 0])), (None, (0, vec![0; 4]))] {
             let found = pulses(5, |status, consensus, sync| {
-                (status.live, sync.uplink) = (vec![node(2)], uplink);
+                status.live = [node(2)].into();
+                sync.uplink = uplink;
                 (consensus.sealing, consensus.connected) = (false, vec![node(2)]);
             });
             assert_eq!(found, expected);

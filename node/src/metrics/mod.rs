@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use althing_consensus::{Evidence, Refusal};
-use althing_rpc::backend::{GroupRole, GroupStatus};
+use althing_types::status::{GroupRole, GroupStatus};
 use althing_types::{FaultModel, GroupId, NodeId};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;

@@ -12,10 +12,6 @@ use crate::codec::{TRANSACTION_BYTES_MAX, bounded};
 use crate::fisco::{FiscoTransaction, is_fisco};
 use crate::{Address, B256, Bytes, DecodeError, HashFn, U256};
 
-/// The `data` of the RPC error for a transaction whose hash or randomid is in the pool or in a block. Ethereum's JSON-RPC has one code for
-/// all refusals of a pool.
-pub const DUPLICATE: &str = "Duplicate";
-
 /// The formats a client may sign.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Envelope {

@@ -39,6 +39,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use althing_types::status::NodeStatus;
 use jiff::{SignedDuration, Timestamp};
 
 pub use agents::LocalAgent;
@@ -52,7 +53,6 @@ use althing_operator::governance::ChainView;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, BridgeName, GroupName, Namespace, NodeName};
 use althing_operator::plan::disruption::TRIAL_SECONDS;
-use althing_operator::plan::report::NodeReport;
 use althing_operator::plan::{NamespacePlan, Observed, Placement, Ports, Step};
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use durable::Mode;
@@ -121,7 +121,7 @@ pub struct LocalReports {
     /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The status of each running node.
-    pub nodes: BTreeMap<NodeName, NodeReport>,
+    pub nodes: BTreeMap<NodeName, NodeStatus>,
     /// The bundles that they hold beyond the stored ones.
     pub heard: althing_operator::bundle_gossip::Received,
 }

@@ -5,7 +5,7 @@ use alloy_primitives::{Bytes, LogData, U64};
 use althing_governance::logs::{Removals, removal_topics, removals};
 use althing_governance::{BlockTime, abi};
 use althing_types::genesis::Cryptography;
-use althing_types::transaction::DUPLICATE;
+use althing_types::rpc_code::DUPLICATE;
 use althing_types::{B256, HashFn, Recovery};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use alloy_primitives::Bytes;
 use althing_governance::{BlockTime, DecodeError, Governance, GovernanceLimits, abi};
 use althing_types::GroupId;
+use althing_types::status::{GroupRole, NodeStatus};
 
 use crate::name::{GroupName, NodeName};
-use crate::plan::{GroupRole, NodeReport};
 
 /// A group's governance state as of its newest block.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ impl ChainView {
 ///
 /// Sealers win ties. At block 0, a node that has not yet joined has the same height as the members, but they accept no
 /// transactions from it.
-pub fn best_source(reports: &BTreeMap<NodeName, NodeReport>, group: GroupId) -> Option<&NodeName> {
+pub fn best_source(reports: &BTreeMap<NodeName, NodeStatus>, group: GroupId) -> Option<&NodeName> {
     let reported = reports.iter().filter_map(|(node, report)| {
         let group_report = report.groups.get(&group)?;
         (group_report.in_sync && group_report.halted.is_none()).then_some((
@@ -90,23 +90,23 @@ pub fn keep_newest(views: &mut BTreeMap<GroupName, ChainView>, group: GroupName,
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::GroupReport;
+    use althing_types::status::GroupStatus;
 
     #[test]
     fn sealer_is_asked_when_a_joining_node_is_as_high() {
         let group = GroupId::try_from(1).unwrap();
         let reports = [("founder", GroupRole::Sealer), ("joining", GroupRole::Observer)].map(|(name, role)| {
-            let report = GroupReport {
+            let report = GroupStatus {
                 in_sync: true,
                 role: Some(role),
-                ..GroupReport::default()
+                ..GroupStatus::default()
             };
             let groups = BTreeMap::from([(group, report)]);
             (
                 NodeName::new(name).unwrap(),
-                NodeReport {
+                NodeStatus {
                     groups,
-                    ..NodeReport::default()
+                    ..NodeStatus::default()
                 },
             )
         });
@@ -116,17 +116,17 @@ mod tests {
     #[test]
     fn query_picks_highest_node_in_sync_and_not_halted() {
         let group = GroupId::try_from(1).unwrap();
-        let report = |height, in_sync, halted: Option<&str>| NodeReport {
+        let report = |height, in_sync, halted: Option<&str>| NodeStatus {
             groups: BTreeMap::from([(
                 group,
-                GroupReport {
+                GroupStatus {
                     height,
                     in_sync,
                     halted: halted.map(str::to_owned),
-                    ..GroupReport::default()
+                    ..GroupStatus::default()
                 },
             )]),
-            ..NodeReport::default()
+            ..NodeStatus::default()
         };
         let name = |name: &str| NodeName::new(name).unwrap();
         let mut reports = BTreeMap::from([

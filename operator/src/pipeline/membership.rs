@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Group, MemberRole};
+use althing_types::status::GroupRole;
 use althing_types::{GroupId, NodeId};
 
 use crate::controller::Context;
@@ -10,7 +11,6 @@ use crate::controller::group::inventory::{ended, groups_written, id_of};
 use crate::governance::ChainView;
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
-use crate::plan::report::GroupRole;
 use crate::status::ObjectRef;
 
 impl Outcomes {

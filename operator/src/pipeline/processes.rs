@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::Group;
+use althing_types::status::GroupStatus;
 
 use crate::controller::group::inventory;
 use crate::controller::{Context, Hold, inherited};
@@ -12,8 +13,7 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::runtimes::NodeRuntimes;
 use crate::plan::disruption::{Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, take_snapshot};
 use crate::plan::{
-    Disruption, DisruptionReason, GroupReport, ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState,
-    Step, Verdict,
+    Disruption, DisruptionReason, ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState, Step, Verdict,
 };
 use crate::status::{ObjectRef, Reason};
 
@@ -195,7 +195,7 @@ fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Proc
     let group = |group: &ProcessGroup| {
         let recorded = found.process.groups.iter().find(|it| it.id == group.id);
         let reported_digest =
-            |group_report: &GroupReport| group_report.settings_digest.unwrap_or(group.settings_digest);
+            |group_report: &GroupStatus| group_report.settings_digest.unwrap_or(group.settings_digest);
         let settings_digest = match (recorded, reported(group)) {
             (None, None) => return None,
             (Some(recorded), Some(group_report)) if group_report.settings_digest != Some(group.settings_digest) => {

@@ -20,7 +20,6 @@ pub mod given;
 pub mod identity;
 mod observed;
 pub mod process;
-pub mod report;
 pub mod step;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +42,6 @@ pub use observed::{
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,
 };
-pub use report::{GroupReport, GroupRole, NodeReport};
 pub use step::Step;
 
 use crate::governance::Act;

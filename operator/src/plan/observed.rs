@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::StoreConnection;
 use althing_governance::logs::Removals;
+use althing_types::status::{GroupStatus, NodeStatus, TlsStatus};
 use althing_types::store::StoreStatus;
 use althing_types::{CheckpointFile, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
@@ -14,7 +15,6 @@ use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
-use crate::plan::report::{GroupReport, NodeReport, TlsReport};
 use crate::plan::{DisruptionReason, Identity, PublicKey};
 use crate::status::{ObjectRef, ObjectStatus};
 
@@ -62,15 +62,15 @@ pub struct Observed {
     /// Nodes that the edge has told to stop, whether or not their processes have ended yet.
     pub stopping: BTreeSet<NodeName>,
     /// The reports of running nodes. Omits nodes that were not queried or did not answer.
-    pub reports: BTreeMap<NodeName, NodeReport>,
+    pub reports: BTreeMap<NodeName, NodeStatus>,
     /// The certificates that running nodes and their peers present to each other.
-    pub tls: BTreeMap<NodeName, TlsReport>,
+    pub tls: BTreeMap<NodeName, TlsStatus>,
     /// From an edge that gives no `reports`: the sealers that participating own nodes see live. Nothing else tells of other agencies' sealers.
     pub live_sealers: BTreeSet<(GroupId, NodeId)>,
-    /// From the same edge: the groups that nodes report as [opening](super::GroupReport::is_opening).
+    /// From the same edge: the groups that nodes report as [opening](GroupStatus::is_opening).
     pub opening: BTreeSet<(NodeName, GroupId)>,
     /// From the same edge: the reports on each node's groups, from which only checkpoints are taken.
-    pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupReport>>,
+    pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupStatus>>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.

@@ -348,7 +348,7 @@ fn a_node_whose_new_pod_is_refused_goes_first_and_alone() {
 fn nodes_that_cannot_open_their_groups_get_a_correction() {
     let (all, mut edge) = running_in_cluster();
     for group in edge.observed.reports.values_mut().flat_map(|it| it.groups.values_mut()) {
-        *group = althing_operator::plan::GroupReport {
+        *group = althing_types::status::GroupStatus {
             not_ready: Some("it cannot read its backups".to_owned()),
             ..Default::default()
         };

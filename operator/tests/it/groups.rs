@@ -2,9 +2,10 @@
 
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::{GroupName, Namespace};
-use althing_operator::plan::{GroupRole, NamespacePlan, ProcessState, Step};
+use althing_operator::plan::{NamespacePlan, ProcessState, Step};
 use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::recovery::render_recovery;
+use althing_types::status::GroupRole;
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 use serde_json::json;
 
@@ -385,7 +386,7 @@ fn group_stands_still_when_a_node_at_its_head_says_so() {
         let plan = edge.plan(&all, "trade", now());
         condition(&plan, "Group/group-1", ConditionType::Ready).reason
     };
-    edge.group_report("node-1", 1).stands_still = true;
+    edge.group_report("node-1", 1).stalled = true;
     assert_eq!(reason(&mut edge), Reason::Standstill);
     edge.group_report("node-0", 1).height += 1;
     assert_eq!(reason(&mut edge), Reason::Done);

@@ -8,14 +8,14 @@ use althing_operator::edge::{Apply, Observe, Place, WriteStatus, round};
 use althing_operator::manifest::{Manifests, NamespaceManifests, SourceFile, read};
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use althing_operator::pki::{IssuerMaterial, PrivateKey, inspect, issue, request, trust_hash};
-use althing_operator::plan::report::CertificateReport;
 use althing_operator::plan::{
-    AttestationOrder, Attestations, Container, Endpoint, File, FileContent, FileDigest, FileRef, Folders, GroupReport,
-    Identity, KeyState, LogTarget, NamespacePlan, NodeReport, Observed, ObservedFile, ObservedIdentity,
-    ObservedProcess, Placement, Ports, Process, ProcessState, RpcSecurity, Step,
+    AttestationOrder, Attestations, Container, Endpoint, File, FileContent, FileDigest, FileRef, Folders, Identity,
+    KeyState, LogTarget, NamespacePlan, Observed, ObservedFile, ObservedIdentity, ObservedProcess, Placement, Ports,
+    Process, ProcessState, RpcSecurity, Step,
 };
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::Cryptography;
+use althing_types::status::{CertificateStatus, GroupStatus, NodeStatus};
 use jiff::Timestamp;
 
 /// The resources of a pod whose manifest names none.
@@ -385,9 +385,10 @@ impl MemoryEdge {
         for (node, found) in &self.observed.processes {
             let agency = &self.observed.identities[&Identity::AgencyCa(found.process.agency.clone())];
             let issuer = inspect::first(agency.certificate.as_deref().unwrap()).unwrap();
-            let certificates = CertificateReport {
+            let certificates = CertificateStatus {
                 trust,
                 issuer: issuer.fingerprint.parse().ok(),
+                ..CertificateStatus::default()
             };
             self.observed.tls.entry(node.clone()).or_default().certificates = Some(certificates);
         }
@@ -403,13 +404,13 @@ impl MemoryEdge {
             .map(|found| found.process.clone())
             .collect();
         for process in &processes {
-            let mut report = NodeReport::default();
+            let mut report = NodeStatus::default();
             for group in &process.groups {
                 let peers = processes
                     .iter()
                     .filter(|other| other.groups.iter().any(|it| it.id == group.id));
                 let sealers: Vec<_> = peers.map(|other| other.node_id).collect();
-                let group_report = GroupReport {
+                let group_report = GroupStatus {
                     genesis_hash: genesis
                         .iter()
                         .find(|record| record.id == group.id)
@@ -420,7 +421,7 @@ impl MemoryEdge {
                     live: sealers.iter().copied().collect(),
                     sealers,
                     in_sync: true,
-                    ..GroupReport::default()
+                    ..GroupStatus::default()
                 };
                 report.groups.insert(group.id, group_report);
             }
@@ -429,7 +430,7 @@ impl MemoryEdge {
     }
 
     /// A node's report on a group.
-    pub(crate) fn group_report(&mut self, node: &str, group: u32) -> &mut GroupReport {
+    pub(crate) fn group_report(&mut self, node: &str, group: u32) -> &mut GroupStatus {
         let report = self.observed.reports.get_mut(&self::node(node)).unwrap();
         report.groups.get_mut(&group.try_into().unwrap()).unwrap()
     }

@@ -247,7 +247,7 @@ fn timestamp(time: Option<&Time>) -> Option<jiff::Timestamp> {
 #[cfg(test)]
 mod tests {
     use althing_cli::status::{Answer, Unreachable};
-    use althing_operator::plan::GroupReport;
+    use althing_types::status::GroupStatus;
 
     use super::*;
     use crate::testing::{condition, group_report, healthy, node_name, set_condition};
@@ -329,9 +329,9 @@ mod tests {
     #[test]
     fn sealer_keeps_its_role_when_its_group_cannot_start() {
         let (snapshot, mut reports) = healthy();
-        *group_report(&mut reports, 0) = GroupReport {
+        *group_report(&mut reports, 0) = GroupStatus {
             halted: Some("the disk is full".to_owned()),
-            ..GroupReport::default()
+            ..GroupStatus::default()
         };
         let node = &tree(&snapshot, &reports).consortiums[0].agencies[0].nodes[0];
         assert_eq!(node.groups[0].role, Some("sealer"));

@@ -1,5 +1,6 @@
 //! JSON-RPC queries, with a fallback to the next node.
 
+use althing_types::rpc_code::{GROUP_MISSING, NOT_IN_GROUP, NOT_READY};
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use crate::console::error::{Refusal, is_missing_history};
 use crate::console::table::{ResultFormat, RpcQuery};
 
 /// FISCO's codes for a node that does not serve the group (FISCO BCOS 2.x, JSON-RPC).
-pub(super) const TRY_NEXT_NODE: [i64; 3] = [-40_001, -40_009, -40_010];
+pub(super) const TRY_NEXT_NODE: [i64; 3] = [GROUP_MISSING as i64, NOT_IN_GROUP as i64, NOT_READY as i64];
 /// The part of an unexpected response that an error quotes.
 const QUOTED_CHARS_MAX: usize = 200;
 

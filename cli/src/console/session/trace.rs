@@ -1,6 +1,7 @@
 //! The command `trace`.
 
 use althing_types::B256;
+use althing_types::rpc_code::METHOD_NOT_FOUND;
 use anyhow::anyhow;
 use serde_json::json;
 
@@ -10,7 +11,7 @@ use crate::console::answer::{Answer, Reply};
 use crate::console::argument::Argument;
 use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::call_tree::call_tree;
-use crate::console::error::{NOT_SERVED, Refusal};
+use crate::console::error::Refusal;
 
 impl<P: ConsoleBackend> Session<P> {
     /// Traces a transaction at the first node that has its block and the state before that block.
@@ -21,7 +22,9 @@ impl<P: ConsoleBackend> Session<P> {
         let mut refusals = Vec::new();
         for node in self.candidates()? {
             match self.trace_at(&node, hash).await {
-                Err(refusal @ Refusal::Node { code, .. }) if code != NOT_SERVED && !TRY_NEXT_NODE.contains(&code) => {
+                Err(refusal @ Refusal::Node { code, .. })
+                    if code != i64::from(METHOD_NOT_FOUND) && !TRY_NEXT_NODE.contains(&code) =>
+                {
                     return Err(refusal);
                 }
                 Err(refusal) => refusals.push(refusal),

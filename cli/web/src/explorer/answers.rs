@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use althing_cli::console::{NOT_SERVED, is_missing_history};
+use althing_cli::console::is_missing_history;
+use althing_types::rpc_code::METHOD_NOT_FOUND;
 use anyhow::{Context, bail};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -77,7 +78,7 @@ impl Answers {
 
 /// Returns whether there is no point in asking another node.
 fn is_final(response: &Value) -> bool {
-    !is_missing_history(&response["error"]) && response["error"]["code"] != NOT_SERVED
+    !is_missing_history(&response["error"]) && response["error"]["code"] != METHOD_NOT_FOUND
 }
 
 #[cfg(test)]
@@ -98,7 +99,7 @@ mod tests {
         assert_eq!(methods, ["b", "d"]);
 
         answers
-            .accept(json!([error(3, NOT_SERVED, None), {"id": 1, "result": 7}]))
+            .accept(json!([error(3, i64::from(METHOD_NOT_FOUND), None), {"id": 1, "result": 7}]))
             .unwrap();
         assert_eq!(answers.take::<Option<u64>>().unwrap(), None);
         assert_eq!(answers.take::<u64>().unwrap(), 7);

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_sol_types::SolEvent;
-use althing_cli::console::PRUNED;
 use althing_governance::{ChangeId, ChangeRequest, abi, logs};
 use althing_types::B256;
+use althing_types::rpc_code::{LIMIT_EXCEEDED, PRUNED};
 use anyhow::bail;
 use serde_json::{Value, json};
 
@@ -17,8 +17,6 @@ const FIRST_SPAN: u64 = 4_096;
 const GROWTH: u64 = 16;
 /// Searches for one page.
 const SEARCHES_MAX: usize = 12;
-/// The node's code for a search that finds too much.
-const TOO_MUCH: i64 = -32_005;
 
 /// The height of a block and the index of an event in it.
 pub(super) type Position = (u64, u64);
@@ -62,7 +60,7 @@ where
         };
         let from = to.saturating_sub(span - 1).max(oldest);
         let answer = ask(search(from, to, json!([]))).await?;
-        if answer["error"]["code"] == TOO_MUCH && from < to {
+        if answer["error"]["code"] == LIMIT_EXCEEDED && from < to {
             (span, may_grow) = (((to - from) / GROWTH).max(1), false);
             continue;
         }
@@ -161,7 +159,7 @@ mod tests {
             .map(log)
             .collect();
         if logs.len() > 70 {
-            json!({"error": {"code": TOO_MUCH}})
+            json!({"error": {"code": LIMIT_EXCEEDED}})
         } else {
             json!({"result": logs})
         }

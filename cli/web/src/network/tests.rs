@@ -8,9 +8,9 @@ use althing_cli::status::{
 use althing_cli::vote::NamespaceIndex;
 use althing_operator::governance::{Deployment, Effect};
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_operator::plan::{GroupReport, GroupRole, NodeReport};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::permissions::Grantee;
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{Address, GroupId, NodeId};
 
 use crate::change::Consequences;
@@ -27,7 +27,7 @@ pub(crate) fn consortium(size: usize) -> NamespaceStatus {
     let answer = |node: usize| {
         let sealers = || (0..size).filter(|it| group(*it) == group(node)).take(40);
         let is_sealer = sealers().any(|it| it == node);
-        let state = GroupReport {
+        let state = GroupStatus {
             height: 10_000,
             leader: sealers().next().map(id),
             sealers: sealers().map(id).collect(),
@@ -38,9 +38,9 @@ pub(crate) fn consortium(size: usize) -> NamespaceStatus {
                 GroupRole::Observer
             }),
             in_sync: true,
-            ..GroupReport::default()
+            ..GroupStatus::default()
         };
-        let mut report = NodeReport::default();
+        let mut report = NodeStatus::default();
         report.groups.insert(group(node), state);
         let peers = (0..size).filter(|it| is_up(it) && *it != node);
         report.tls.peers.extend(peers.map(|it| (id(it), Default::default())));

@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_types::permissions::Grantees;
+use althing_types::status::NodeStatus;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, GroupId, HashFn, NodeId, Oldest, Receipt, RecoveredTransaction,
     U256,
@@ -38,8 +39,7 @@ pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 pub use pool::{PoolContent, PoolStatus, SubmitError};
 pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
 pub use status::{
-    CertificateStatus, ClientVersion, ConsensusStatus, Fork, GroupInfo, GroupRole, GroupStatus, NodeStatus, PeerHead,
-    PeerInfo, SyncStatus, SyntheticViews, Totals,
+    ClientVersion, ConsensusStatus, Fork, GroupInfo, PeerHead, PeerInfo, SyncStatus, SyntheticViews, Totals,
 };
 pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 

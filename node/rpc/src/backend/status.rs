@@ -3,11 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use althing_types::backup::BackupStatus;
 use althing_types::genesis::{ConsensusKind, StateKind};
-use althing_types::store::StoreStatus;
 use althing_types::{Address, B256, GroupId, NodeId};
-use serde::Serialize;
 
 use super::Head;
 
@@ -134,102 +131,4 @@ pub struct Totals {
     pub failed: u64,
     /// The block counted up to.
     pub height: u64,
-}
-
-/// Everything an operator asks of a node before it disturbs it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeStatus {
-    /// The version of the software.
-    pub version: String,
-    /// The newest protocol version that a group of this node may have.
-    pub protocol_version: u32,
-    pub node_id: NodeId,
-    /// When it started, seconds since 1970.
-    pub started_at: u64,
-    /// The certificates it shows and trusts.
-    pub certificates: CertificateStatus,
-    /// The same of every connected peer, by nodeID, as it last reported them.
-    pub peers: BTreeMap<NodeId, CertificateStatus>,
-    /// Every group it has files of, those included that could not be opened.
-    pub groups: BTreeMap<GroupId, GroupStatus>,
-    /// The stores of those groups that have one and are not stopped.
-    pub stores: BTreeMap<GroupId, StoreStatus>,
-    /// The backups of the running groups, if the node makes any.
-    pub backups: BTreeMap<GroupId, BackupStatus>,
-    /// None if the node does not encrypt its disk.
-    pub encryption: Option<althing_types::encryption::EncryptionStatus>,
-}
-
-/// The certificates that a node presents and trusts.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct CertificateStatus {
-    /// SHA-256 over the set of chain certificates it trusts: in ascending byte order, each after its length (4 bytes, big-endian).
-    pub trust: B256,
-    /// SHA-256 of the certificate that issued the one it shows (DER); none when a chain certificate did.
-    pub issuer: Option<B256>,
-    /// The last second (since 1970) of the certificate it shows.
-    pub not_after: u64,
-}
-
-/// One group as this node sees it. Of a group that could not be opened only `halted` and `not_ready` are known.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct GroupStatus {
-    /// The hash of the canonical genesis document that block 0 was made from.
-    pub genesis_hash: Option<B256>,
-    /// Keccak-256 of the text of the `group.N.ini` it runs with; none when there was no such file at its start.
-    pub settings_digest: Option<B256>,
-    /// The last committed block.
-    pub head: Option<Head>,
-    /// The view of the consensus.
-    pub view: u64,
-    /// The leader of the current round.
-    pub leader: Option<NodeId>,
-    /// The sealers of the next block, ascending.
-    pub sealers: Vec<NodeId>,
-    pub role: Option<GroupRole>,
-    /// Whether it holds the newest block it knows of and, as a sealer, votes.
-    pub in_sync: bool,
-    /// Why it is not ready, in words.
-    pub not_ready: Option<String>,
-    /// Why the group has halted on this node, in words.
-    pub halted: Option<String>,
-    /// The height at which two blocks are certified, until that is settled.
-    pub forked_at: Option<u64>,
-    /// Whether transactions have waited half a minute for the next block.
-    pub stands_still: bool,
-    /// While it abstains: the ticket of its vote log, by which a recovery lets it vote.
-    pub ticket: Option<B256>,
-    /// None for a whole ledger without a retention.
-    pub past: Option<althing_types::available_range::PastStatus>,
-    /// The checkpoints of this node, and the members that have all old states.
-    pub history: althing_types::available_range::HistoryStatus,
-    /// The sealers that this node sees connected and in sync, ascending; itself included when it is.
-    pub live: Vec<NodeId>,
-    /// The connected members of the group, whatever their role, without this node.
-    pub peers: u64,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum GroupRole {
-    /// It takes part in the consensus.
-    Sealer,
-    /// It follows.
-    Observer,
-    /// Its ledger has never listed it: it waits for the votes, or for the block that admitted it.
-    Joining,
-    /// Its ledger has listed it, and no longer does.
-    Removed,
-}
-
-impl GroupRole {
-    /// Its name in `althing_status`.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Sealer => "sealer",
-            Self::Observer => "observer",
-            Self::Joining => "joining",
-            Self::Removed => "removed",
-        }
-    }
 }

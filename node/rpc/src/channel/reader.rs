@@ -2,12 +2,13 @@
 
 use std::io;
 
+use althing_types::rpc_code::{OVERSIZED, UNAVAILABLE};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::frame::{Frame, HEADER_BYTES, Header};
 use super::link::Link;
-use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::http::body::{SHORT_BODY_BYTES, permits_for};
 use crate::limits::decode_queue::DecodeQueue;
 use crate::limits::permits::Permit;

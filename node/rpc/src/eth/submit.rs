@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use althing_types::Bytes;
+use althing_types::rpc_code::INTERNAL;
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::backend::Cancel;
 use crate::blocking::submit_to_pool;
-use crate::error::{INTERNAL, RpcError};
+use crate::error::RpcError;
 use crate::eth::ethers;
 use crate::session::{Answer, Call, Session, json};
 use crate::work::Params;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_types::B256;
+use althing_types::rpc_code::INTERNAL;
 use jsonrpsee::server::{IdProvider, PendingSubscriptionSink, RegisterMethodError, RpcModule, SubscriptionSink};
 use jsonrpsee::types::{ErrorObjectOwned, SubscriptionId};
 use serde_json::value::RawValue;
@@ -13,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::backend::{Cancel, GroupBackend, GroupEvent, GroupUnavailable, LogCursor, LogFilter};
 use crate::blocking;
-use crate::error::{INTERNAL, RpcError};
+use crate::error::RpcError;
 use crate::eth::logs::next_logs;
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
 use crate::limits::permits::Permit;

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use althing_types::rpc_code::{METHOD_NOT_FOUND, SERVER};
 use althing_types::{Address, B256};
 use serde::{Deserialize, Serialize};
 
 use crate::backend::{BackendError, GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
-use crate::error::{METHOD_NOT_FOUND, RpcError, SERVER};
+use crate::error::RpcError;
 use crate::eth::call::{context_with, request};
 use crate::session::{Answer, Call};
 use crate::types::{AccountOverrideObject, BlockOverridesObject, BlockSelector};

@@ -1,11 +1,11 @@
 //! FISCO's error codes.
 
+use althing_types::rpc_code::{GROUP_MISSING, INTERNAL, NOT_IN_GROUP, NOT_ON_ALLOWLIST, NOT_READY};
+
 use crate::backend::{BackendError, GroupUnavailable, SubmitError};
-use crate::error::{INTERNAL, NOT_ON_ALLOWLIST, RpcError};
+use crate::error::RpcError;
 use crate::fisco::result::{refusal_status, status_name};
 
-/// No such group on this node.
-const GROUP_MISSING: i32 = -40001;
 /// No block has that hash.
 const BLOCK_HASH_MISSING: i32 = -40003;
 /// No block has that number.
@@ -18,10 +18,6 @@ const CALL_WITHOUT_FROM: i32 = -40006;
 const NO_VIEW: i32 = -40007;
 /// No such system configuration key.
 const SYSTEM_CONFIG: i32 = -40008;
-/// The node is not in the group.
-const NOT_IN_GROUP: i32 = -40009;
-/// The group cannot answer yet.
-const NOT_READY: i32 = -40010;
 /// A batch of receipts begins beyond the last one.
 const RECEIPT_INDEX: i32 = -40099;
 

@@ -2,6 +2,7 @@
 
 use std::io::Write as _;
 
+use althing_types::rpc_code::INTERNAL;
 use althing_types::{Address, B256, Bytes};
 use base64::Engine as _;
 use flate2::Compression;
@@ -9,7 +10,7 @@ use flate2::write::ZlibEncoder;
 use serde::{Deserialize, Serialize};
 
 use crate::backend::GroupBackend;
-use crate::error::{INTERNAL, RpcError};
+use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::Logs;
 use crate::fisco::parameters::{Decimal, block, group, height, height_of_hash, receipts};

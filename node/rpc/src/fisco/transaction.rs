@@ -78,7 +78,10 @@ pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadli
         match submit_to_pool(session, group, vec![raw], deadline).await?.pop() {
             Some(Ok(hash)) => json(&hash),
             Some(Err(why)) => Err(error::refused(&why)),
-            None => Err(RpcError::new(crate::error::INTERNAL, "the pool gave no answer")),
+            None => Err(RpcError::new(
+                althing_types::rpc_code::INTERNAL,
+                "the pool gave no answer",
+            )),
         }
     })
 }
@@ -142,7 +145,9 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
         CallOutcome::Returned { output, .. } => (output, 0),
         CallOutcome::Failed(CallFailure::Reverted { output, status, .. }) => (output, u64::from(status)),
         CallOutcome::Failed(CallFailure::Halted { status, .. }) => (Bytes::new(), u64::from(status)),
-        CallOutcome::Failed(CallFailure::Refused(why)) => return Err(RpcError::new(crate::error::INTERNAL, why)),
+        CallOutcome::Failed(CallFailure::Refused(why)) => {
+            return Err(RpcError::new(althing_types::rpc_code::INTERNAL, why));
+        }
     };
     call.answer(&CallObject {
         current_block_number: Quantity(height),

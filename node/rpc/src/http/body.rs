@@ -1,12 +1,13 @@
 //! Bodies of requests, and the memory that long ones share.
 
+use althing_types::rpc_code::{OVERSIZED, UNAVAILABLE};
 use bytes::BytesMut;
 use http::StatusCode;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Body as _;
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
-use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::http::error::{refusal, unreadable};
 use crate::limits::permits::{ClientId, Permit};
 use crate::session::ListenerContext;

@@ -3,12 +3,13 @@
 use std::io;
 use std::time::Duration;
 
+use althing_types::rpc_code::OVERSIZED;
 use http::{HeaderValue, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpResponse};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::error::{OVERSIZED, RpcError};
+use crate::error::RpcError;
 
 /// The body is a JSON-RPC error with a null id.
 pub(crate) fn refusal(status: StatusCode, error: &RpcError) -> HttpResponse {

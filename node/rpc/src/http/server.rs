@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use althing_types::rpc_code::UNAVAILABLE;
 use http::{HeaderValue, Method, StatusCode};
 use jsonrpsee::core::middleware::RpcServiceBuilder;
 use jsonrpsee::server::{
@@ -23,7 +24,7 @@ use crate::backend::NodeBackend;
 use crate::channel::{ChannelConfig, ChannelListener};
 use crate::client::{Access, ListenerTls, LiveClients};
 use crate::connection::{Connection, ConnectionPermit, TransportService};
-use crate::error::{RpcError, UNAVAILABLE};
+use crate::error::RpcError;
 use crate::eth::{FilterStore, HexIds, NonceQueries, ReceiptWaits, subscriptions};
 use crate::http::body::BODY_PERMITS;
 use crate::http::error::refuse_connection;

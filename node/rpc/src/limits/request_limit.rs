@@ -5,9 +5,10 @@ use std::time::Instant;
 
 use althing_types::GroupId;
 use althing_types::bucket::Bucket;
+use althing_types::rpc_code::OVER_RATE;
 use parking_lot::Mutex;
 
-use crate::error::{OVER_RATE, RpcError};
+use crate::error::RpcError;
 
 /// A group, or none for the node, with its requests a second. The rate is part of the key, because a group may start again with another.
 type Limit = (Option<GroupId>, u32);

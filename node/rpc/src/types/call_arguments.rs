@@ -340,6 +340,6 @@ mod tests {
         );
         let one = format!(r#"{{"{account}":{{"stateDiff":{{"0x1":"{zero}"}},"balance":"0x5"}}}}"#);
         assert_eq!(read(&one, 2).unwrap()[&account].balance, Some(U256::from(5)));
-        assert_eq!(read(&one, 1).unwrap_err().code, crate::error::LIMIT_EXCEEDED);
+        assert_eq!(read(&one, 1).unwrap_err().code, althing_types::rpc_code::LIMIT_EXCEEDED);
     }
 }

@@ -1,10 +1,11 @@
 //! The filter object of `eth_getLogs`, `eth_newFilter` and `eth_subscribe`.
 
+use althing_types::rpc_code::SERVER;
 use althing_types::{Address, B256};
 use serde::Deserialize;
 
 use crate::backend::{GroupBackend, LogFilter};
-use crate::error::{RpcError, SERVER};
+use crate::error::RpcError;
 use crate::limits::Limits;
 use crate::types::BlockSelector;
 
@@ -154,7 +155,7 @@ mod tests {
     fn a_block_hash_excludes_a_range() {
         let hash = B256::repeat_byte(3);
         let both = split(&format!(r#"{{"blockHash":"{hash}","fromBlock":"0x1"}}"#)).unwrap_err();
-        assert_eq!(both.code, crate::error::INVALID_PARAMS);
+        assert_eq!(both.code, althing_types::rpc_code::INVALID_PARAMS);
         assert_eq!(
             split(&format!(r#"{{"blockHash":"{hash}"}}"#)).unwrap().0,
             RangeQuery::Hash(hash)

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use althing_operator::group_id;
 use althing_operator::name::NodeName;
-use althing_operator::plan::report::{GroupReport, GroupRole};
 use althing_operator::status::{ObjectRef, Reason};
+use althing_types::status::{GroupRole, GroupStatus};
 use serde_json::{Map, Value, json};
 use tracing::warn;
 
@@ -83,7 +83,7 @@ fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
 }
 
 /// A node that has caught up once stays: under load every node lags at times, and its clients would lose their filters.
-const fn serves(report: &GroupReport, has_served: bool) -> bool {
+const fn serves(report: &GroupStatus, has_served: bool) -> bool {
     let is_member = matches!(report.role, Some(GroupRole::Sealer | GroupRole::Observer));
     is_member && report.halted.is_none() && (has_served || report.takes_part())
 }
@@ -94,11 +94,11 @@ mod tests {
 
     #[test]
     fn node_serves_from_catching_up_until_halt_or_removal() {
-        let report = |role, in_sync, halted: Option<&str>| GroupReport {
+        let report = |role, in_sync, halted: Option<&str>| GroupStatus {
             role: Some(role),
             in_sync,
             halted: halted.map(str::to_owned),
-            ..GroupReport::default()
+            ..GroupStatus::default()
         };
         assert!(!serves(&report(GroupRole::Sealer, false, None), false));
         assert!(serves(&report(GroupRole::Observer, true, None), false));

@@ -10,8 +10,8 @@ use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::Identity;
-use althing_operator::plan::report::NodeReport;
 use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus};
+use althing_types::status::NodeStatus;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, stream};
 use jiff::SignedDuration;
@@ -275,7 +275,7 @@ pub(super) struct NodeClient<'a> {
 
 impl<'a> NodeClient<'a> {
     /// The nodes' reports, and the nodes without one: they do not answer, or the credentials to ask them are missing.
-    async fn reports(self, groups: &GroupCounts) -> (BTreeMap<NodeName, NodeReport>, BTreeSet<NodeName>) {
+    async fn reports(self, groups: &GroupCounts) -> (BTreeMap<NodeName, NodeStatus>, BTreeSet<NodeName>) {
         let requests = self.node_endpoints.keys().map(|node| async move {
             let answer = match self.resolve(node).await {
                 Ok((tls, address)) => fetch_report(tls, address, groups).await,
@@ -284,7 +284,7 @@ impl<'a> NodeClient<'a> {
             Some((node.clone(), self.ok_or_log(node, answer)))
         });
         let answers: BTreeMap<_, _> = collect_concurrently(requests).await;
-        let is_silent = |(node, answer): (&NodeName, &Option<NodeReport>)| answer.is_none().then(|| node.clone());
+        let is_silent = |(node, answer): (&NodeName, &Option<NodeStatus>)| answer.is_none().then(|| node.clone());
         let silent = answers.iter().filter_map(is_silent).collect();
         let reports = answers.into_iter().filter_map(|(node, answer)| Some((node, answer?)));
         (reports.collect(), silent)
@@ -294,7 +294,7 @@ impl<'a> NodeClient<'a> {
     async fn chains(
         self,
         manifests: &NamespaceManifests,
-        reports: &BTreeMap<NodeName, NodeReport>,
+        reports: &BTreeMap<NodeName, NodeStatus>,
     ) -> BTreeMap<GroupName, ChainView> {
         let sources = manifests.groups.iter().filter_map(|(name, object)| {
             let id = group_id(object)?;
@@ -315,7 +315,7 @@ impl<'a> NodeClient<'a> {
     async fn removals(
         self,
         manifests: &NamespaceManifests,
-        reports: &BTreeMap<NodeName, NodeReport>,
+        reports: &BTreeMap<NodeName, NodeStatus>,
     ) -> BTreeMap<GroupName, Removals> {
         let unexplained = manifests.groups.iter().filter_map(|(name, object)| {
             let status = object.status.as_ref()?;

@@ -11,9 +11,9 @@ use althing_operator::governance::{ChainView, ResponseError, rpc};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
-use althing_operator::plan::report::NodeReport;
 use althing_operator::transaction::SignedTransaction;
 use althing_types::GroupId;
+use althing_types::status::NodeStatus;
 use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
@@ -97,7 +97,7 @@ pub struct RpcAddress {
 
 #[derive(Deserialize)]
 struct StatusResponse {
-    result: Option<NodeReport>,
+    result: Option<NodeStatus>,
     error: Option<Value>,
 }
 
@@ -106,7 +106,7 @@ pub async fn fetch_report(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
     groups: &GroupCounts,
-) -> Result<NodeReport, RequestError> {
+) -> Result<NodeStatus, RequestError> {
     let payload = json!({ "jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": [] });
     let response: StatusResponse = post(tls, address, "/", &payload).await?;
     match (response.result, response.error) {

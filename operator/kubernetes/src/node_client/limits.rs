@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::pin::pin;
 
-use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_types::GroupId;
+use althing_types::status::{GroupStatus, NodeStatus};
 use http_body_util::BodyExt;
 use hyper::body::{Body, Bytes};
 
@@ -14,7 +14,7 @@ use crate::events::truncate;
 /// The bytes that a plan holds for one sealer or peer.
 const MEMBER_BYTES: usize = 128;
 /// The bytes of an empty group in a report. The nodes of a B-tree can be half empty.
-const GROUP_BYTES: usize = 2 * size_of::<(GroupId, GroupReport)>();
+const GROUP_BYTES: usize = 2 * size_of::<(GroupId, GroupStatus)>();
 
 /// The number of Groups of a namespace that have each id.
 pub type GroupCounts = BTreeMap<GroupId, usize>;
@@ -40,10 +40,10 @@ pub(super) async fn read_body(
 
 /// Truncates the texts, and counts a group's report once for each Group with its id: the plan has a copy for each.
 pub(super) fn limit_report(
-    mut report: NodeReport,
+    mut report: NodeStatus,
     groups: &GroupCounts,
     limit: usize,
-) -> Result<NodeReport, RequestError> {
+) -> Result<NodeStatus, RequestError> {
     report.version = truncate(&report.version);
     // A peer has an ID and two hashes, and the observation has a second copy.
     let mut total = 4 * MEMBER_BYTES * report.tls.peers.len();
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn report_is_refused_when_many_groups_would_copy_it() {
         let group = json!({"notReady": "x".repeat(2 << 20), "sealers": vec!["07".repeat(64); 1000]});
-        let report: NodeReport = serde_json::from_value(json!({"groups": {"7": group}})).unwrap();
+        let report: NodeStatus = serde_json::from_value(json!({"groups": {"7": group}})).unwrap();
         let with_groups = |count| {
             limit_report(
                 report.clone(),

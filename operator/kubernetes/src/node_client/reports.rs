@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use althing_governance::logs::Removals;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
-use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_types::available_range::HistoryStatus;
+use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, Checkpoint};
 
 use super::agents::AgentAnswers;
@@ -15,7 +15,7 @@ use super::agents::AgentAnswers;
 /// The responses of a namespace's nodes in one round.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PollResult {
-    pub reports: BTreeMap<NodeName, NodeReport>,
+    pub reports: BTreeMap<NodeName, NodeStatus>,
     /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
@@ -138,19 +138,23 @@ fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
         && is_equal_by(&old.chains, chains, |old, new| old.governance == new.governance)
 }
 
-fn is_equivalent_report(old: &NodeReport, new: &NodeReport) -> bool {
-    let NodeReport {
+fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
+    let NodeStatus {
         version,
         protocol_version,
+        node_id: _,
+        started_at: _,
         tls,
         groups,
         stores,
         backups,
         encryption,
     } = new;
-    let stable = |group: &GroupReport| GroupReport {
+    let stable = |group: &GroupStatus| GroupStatus {
         // The first block is recorded, so that the group never starts without it.
         height: group.height.min(1),
+        block_hash: None,
+        peers: 0,
         view: 0,
         leader: None,
         past: None,
@@ -232,11 +236,11 @@ mod tests {
         );
     }
 
-    fn node_report(height: u64) -> NodeReport {
-        NodeReport {
+    fn node_report(height: u64) -> NodeStatus {
+        NodeStatus {
             groups: BTreeMap::from([(
                 althing_types::GroupId::try_from(1).unwrap(),
-                GroupReport {
+                GroupStatus {
                     height,
                     in_sync: true,
                     history: HistoryStatus {
@@ -249,10 +253,11 @@ mod tests {
                         }),
                         ..HistoryStatus::default()
                     },
-                    ..GroupReport::default()
+                    block_hash: Some(B256::with_last_byte(height.to_le_bytes()[0])),
+                    ..GroupStatus::default()
                 },
             )]),
-            ..NodeReport::default()
+            ..NodeStatus::default()
         }
     }
 }

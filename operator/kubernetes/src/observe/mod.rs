@@ -14,11 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::plan::report::TlsReport;
 use althing_operator::plan::{Identity, KeyState, Observed, ObservedIdentity};
 use althing_operator::status::ObjectRef;
 use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
+use althing_types::status::TlsStatus;
 use serde_json::Value;
 
 pub(crate) use agents::{agents, running_agents};
@@ -98,7 +98,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
     }
 }
 
-fn shown(input: &ObservationInput<'_>) -> BTreeMap<NodeName, TlsReport> {
+fn shown(input: &ObservationInput<'_>) -> BTreeMap<NodeName, TlsStatus> {
     let reports = input.poll.reports.iter();
     reports
         .map(|(node, report)| (node.clone(), report.tls.clone()))

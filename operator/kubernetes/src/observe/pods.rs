@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::StorePhase;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_operator::plan::{
     DisruptionReason, Identity, ObservedProcess, Obstruction, ObstructionKind, PodProblem, PodProblemKind, Ports,
     ProcessGroup, ProcessState, Run,
 };
+use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{B256, GroupId};
 use jiff::{SignedDuration, Timestamp};
@@ -93,7 +93,7 @@ impl PodObserver<'_> {
                 settings_digest,
             })
         };
-        if let Some(NodeReport { groups, .. }) = self.input.poll.reports.get(node)
+        if let Some(NodeStatus { groups, .. }) = self.input.poll.reports.get(node)
             && !groups.is_empty()
         {
             let groups = groups.iter();
@@ -182,7 +182,7 @@ impl PodObserver<'_> {
         let pod = self.pod(node)?;
         let report = self.input.poll.reports.get(node);
         // A group without a genesis hash was not opened: a person stopped it, or its node tries by itself what a restart would try.
-        let has_halted = |group: &GroupReport| group.halted.is_some() && group.genesis_hash.is_some();
+        let has_halted = |group: &GroupStatus| group.halted.is_some() && group.genesis_hash.is_some();
         // A new pod does not mend a store, and would take one back from the process that has claimed it.
         let is_held_by_store = |store: &StoreStatus| {
             matches!(

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, NodeName};
-use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_operator::plan::{Identity, Observed, ObstructionKind, PodProblemKind};
 use althing_types::genesis::Cryptography;
+use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, GroupId};
 use serde_json::{Value, json};
 
@@ -486,14 +486,14 @@ fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
     let mut node_0 = NodeFixture::new();
     node_0.run(BEFORE);
     for (genesis, is_restarted) in [(Some(B256::ZERO), true), (None, false)] {
-        let group = GroupReport {
+        let group = GroupStatus {
             halted: Some("why".to_owned()),
             genesis_hash: genesis,
-            ..GroupReport::default()
+            ..GroupStatus::default()
         };
-        let report = NodeReport {
+        let report = NodeStatus {
             groups: BTreeMap::from([(GroupId::try_from(1).unwrap(), group)]),
-            ..NodeReport::default()
+            ..NodeStatus::default()
         };
         let poll = PollResult {
             reports: BTreeMap::from([(node("node-0"), report)]),

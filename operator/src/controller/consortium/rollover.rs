@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency};
+use althing_types::status::CertificateStatus;
 use althing_types::{B256, NodeId};
 
 use super::ValidatedConsortium;
@@ -24,7 +25,6 @@ use crate::controller::node::external_id;
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{inspect, trust_hash};
-use crate::plan::report::CertificateReport;
 use crate::plan::{Identity, ProcessState};
 use crate::status::{ObjectRef, Reason};
 
@@ -138,16 +138,16 @@ fn listed(all: &[String]) -> String {
 struct Members<'a> {
     agencies: BTreeMap<AgencyName, Member<'a>>,
     /// The reports of running local nodes; `None` for a node that does not answer.
-    own: BTreeMap<NodeName, Option<CertificateReport>>,
+    own: BTreeMap<NodeName, Option<CertificateStatus>>,
     /// The reports that local nodes received from their peers.
-    peer_reports: BTreeMap<NodeId, CertificateReport>,
+    peer_reports: BTreeMap<NodeId, CertificateStatus>,
 }
 
 struct Member<'a> {
     /// The certificate that is known of it.
     certificate: Option<Certificate>,
     /// The report in the agency's bundle, used for nodes that are not connected to a local node.
-    stated: Option<CertificateReport>,
+    stated: Option<CertificateStatus>,
     /// Its own running nodes.
     running: Vec<&'a NodeName>,
     /// Its nodes elsewhere.
@@ -215,7 +215,7 @@ impl<'a> Members<'a> {
     /// whatever was trusted before is gone, and does not come back.
     fn all_trust_only(&self, wanted: &[Certificate]) -> bool {
         let hash = hash_of(wanted);
-        let has_hash = |report: &Option<CertificateReport>| report.is_some_and(|report| report.trust == hash);
+        let has_hash = |report: &Option<CertificateStatus>| report.is_some_and(|report| report.trust == hash);
         if self.own.is_empty() {
             self.agencies.values().any(|member| has_hash(&member.stated))
         } else {
@@ -224,7 +224,7 @@ impl<'a> Members<'a> {
     }
 
     /// The report of an external node: as a local node received it, else from its agency's bundle.
-    fn report(&self, member: &Member<'_>, id: &NodeId) -> Option<CertificateReport> {
+    fn report(&self, member: &Member<'_>, id: &NodeId) -> Option<CertificateStatus> {
         self.peer_reports.get(id).copied().or(member.stated)
     }
 
@@ -391,7 +391,7 @@ fn attested_trust(
     agency: &Agency,
     external: &ExternalAgency,
     certificate: &Certificate,
-) -> Option<CertificateReport> {
+) -> Option<CertificateStatus> {
     let trust = external.trust.as_ref()?;
     let known = ctx.facts(&ObjectRef::Agency(name.clone()));
     let before = Baseline {
@@ -400,9 +400,10 @@ fn attested_trust(
     };
     let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before).ok()?;
-    Some(CertificateReport {
+    Some(CertificateStatus {
         trust: trust.certificates.parse().ok()?,
         issuer: trust.issuer.parse().ok(),
+        ..CertificateStatus::default()
     })
 }
 

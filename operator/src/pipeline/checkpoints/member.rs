@@ -1,6 +1,7 @@
 //! Reads and renders the checkpoint files of one own node in one group.
 
 use althing_crds::v1alpha1::MemberRole;
+use althing_types::status::GroupStatus;
 use althing_types::{Checkpoint, CheckpointFile};
 
 use crate::controller::Context;
@@ -9,7 +10,7 @@ use crate::controller::node::ValidatedNode;
 use crate::name::{AgencyName, NodeName};
 use crate::pipeline::membership::has_left;
 use crate::pipeline::outcomes::Outcomes;
-use crate::plan::{File, FileContent, FileDigest, FileRef, GroupReport};
+use crate::plan::{File, FileContent, FileDigest, FileRef};
 use crate::status::ObjectRef;
 
 /// The suffix of the file that keeps a node's former checkpoint while a person's is unconfirmed.
@@ -33,7 +34,7 @@ pub(super) struct Member<'a> {
     pub(super) recorded: Option<&'a CheckpointFile>,
     /// The same, unless a person's checkpoint is still unconfirmed: then the contents that it has replaced.
     pub(super) kept: Option<&'a CheckpointFile>,
-    pub(super) report: Option<&'a GroupReport>,
+    pub(super) report: Option<&'a GroupStatus>,
     /// Its latest checkpoint, if it is in sync.
     pub(super) reported: Option<&'a Checkpoint>,
     /// Whether the recorded checkpoint came from another agency, and the node has not been in sync since.
@@ -199,7 +200,7 @@ impl<'a> Member<'a> {
 }
 
 /// Returns a node's report on the group, if it has opened the ledger.
-fn report<'a>(ctx: &Context<'a>, group: &GroupFacts, node: &NodeName) -> Option<&'a GroupReport> {
+fn report<'a>(ctx: &Context<'a>, group: &GroupFacts, node: &NodeName) -> Option<&'a GroupStatus> {
     let groups = ctx.observed.reports.get(node).map(|it| &it.groups);
     groups
         .or_else(|| ctx.observed.checkpoint_reports.get(node))?

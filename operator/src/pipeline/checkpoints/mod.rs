@@ -16,6 +16,7 @@ mod partners;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::status::{GroupStatus, is_below_checkpoint};
 use althing_types::{Checkpoint, CheckpointFile};
 
 use self::member::{Member, Origin};
@@ -23,8 +24,7 @@ use super::outcomes::Outcomes;
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
 use crate::name::{AgencyName, GroupName, NodeName};
-use crate::plan::report::is_below_checkpoint;
-use crate::plan::{File, GroupReport};
+use crate::plan::File;
 
 /// The checkpoints of every group whose genesis is known.
 pub(crate) type Checkpoints<'a> = BTreeMap<GroupName, GroupCheckpoints<'a>>;
@@ -177,7 +177,7 @@ impl<'a> GroupCheckpoints<'a> {
     }
 
     /// Returns the reports of the own nodes that have opened the ledger.
-    pub(super) fn reports(&self) -> impl Iterator<Item = &'a GroupReport> {
+    pub(super) fn reports(&self) -> impl Iterator<Item = &'a GroupStatus> {
         self.members.values().filter_map(|it| it.report)
     }
 

@@ -1,8 +1,9 @@
 //! The forks and standstills that own nodes report. They change statuses only: restarts and votes are decided without them.
 
+use althing_types::status::GroupStatus;
+
 use super::StatusContext;
 use crate::name::NodeName;
-use crate::plan::GroupReport;
 use crate::plan::disruption::GroupSnapshot;
 use crate::status::{Obstacle, Reason, abridge_list};
 
@@ -24,14 +25,14 @@ impl StatusContext<'_> {
     pub(super) fn standstill(&self, group: &GroupSnapshot) -> Option<Obstacle> {
         let height = self.reports_on(group).map(|(_, it)| it.height).max()?;
         let mut newest = self.reports_on(group).filter(|(_, it)| it.height == height);
-        newest.any(|(_, it)| it.stands_still && it.takes_part()).then(|| {
+        newest.any(|(_, it)| it.stalled && it.takes_part()).then(|| {
             let text = format!("it stands still: transactions wait, and no block follows block {height}, although enough sealers are live");
             Obstacle::new(Reason::Standstill, text)
         })
     }
 
     /// The reports of the running own nodes that have this group's genesis.
-    fn reports_on<'s>(&'s self, group: &'s GroupSnapshot) -> impl Iterator<Item = (&'s NodeName, &'s GroupReport)> {
+    fn reports_on<'s>(&'s self, group: &'s GroupSnapshot) -> impl Iterator<Item = (&'s NodeName, &'s GroupStatus)> {
         let members = group.members.iter();
         let members = members.filter(|node| !group.genesis_mismatches.contains_key(*node));
         members.filter_map(|node| Some((node, self.current_report(node)?.groups.get(&group.id)?)))

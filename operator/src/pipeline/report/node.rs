@@ -1,6 +1,7 @@
 //! The status of a Node.
 
 use althing_types::GroupId;
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 
 use super::StatusContext;
 use crate::controller::group::inventory;
@@ -9,10 +10,7 @@ use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::disruption::{NodeSnapshot, Rule, images};
 use crate::plan::file::is_checkpoint_record;
-use crate::plan::report::GroupRole;
-use crate::plan::{
-    Disruption, GroupReport, NodeReport, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict,
-};
+use crate::plan::{Disruption, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict};
 use crate::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
     progress_conditions,
@@ -202,14 +200,14 @@ impl StatusContext<'_> {
     }
 
     /// The report of a node that runs; that of another is stale.
-    pub(super) fn current_report(&self, name: &NodeName) -> Option<&NodeReport> {
+    pub(super) fn current_report(&self, name: &NodeName) -> Option<&NodeStatus> {
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
         self.ctx.observed.reports.get(name).filter(|_| runs)
     }
 
     /// The reports of a running node's groups. A group that has ended here is left out: it loses its quorum as its nodes leave it.
-    fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupReport)> {
+    fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupStatus)> {
         let report = self.current_report(name);
         let ended = inventory::ended(self.ctx);
         let groups = report.into_iter().flat_map(|report| &report.groups);

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{AgencyTrust, ExternalAgency};
+use althing_types::status::CertificateStatus;
 
 use crate::controller::Context;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::attestation::{self, AttestationPlanner, Baseline, Statement};
 use crate::plan::ProcessState;
-use crate::plan::report::CertificateReport;
 
 /// The report common to all running nodes of the agency; `None` while they differ. While a node does not answer, the previous report is
 /// kept, because a restarting node loads the same certificates as the others.
@@ -35,7 +35,7 @@ pub(super) fn trust(
     }
 }
 
-fn agency_trust(report: CertificateReport) -> Option<AgencyTrust> {
+fn agency_trust(report: CertificateStatus) -> Option<AgencyTrust> {
     Some(AgencyTrust {
         certificates: report.trust.to_string(),
         issuer: report.issuer?.to_string(),

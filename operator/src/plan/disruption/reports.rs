@@ -6,13 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::Timestamp;
 
 use super::snapshot::DesiredNode;
 use super::{GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer, images};
 use crate::name::{GroupName, NodeName};
-use crate::plan::{GroupReport, GroupRole, Identity, NodeReport, Observed, ProcessState};
+use crate::plan::{Identity, Observed, ProcessState};
 use crate::status::{ConditionStatus, ConditionType, ObjectRef};
 
 /// The properties of a group that the disruption rules take from the manifests.
@@ -101,7 +102,7 @@ struct ReportIndex<'a> {
 /// The status that one local node reports for one group.
 struct MemberReport<'a> {
     node: &'a NodeName,
-    report: &'a GroupReport,
+    report: &'a GroupStatus,
 }
 
 impl<'a> ReportIndex<'a> {
@@ -130,7 +131,7 @@ impl<'a> ReportIndex<'a> {
     }
 
     /// Returns the status report of `node` if it is running. A stopped node's report is stale and is ignored.
-    fn report(&self, node: &NodeName) -> Option<&'a NodeReport> {
+    fn report(&self, node: &NodeName) -> Option<&'a NodeStatus> {
         let runs = |node| {
             self.observed
                 .processes
@@ -149,7 +150,7 @@ impl<'a> ReportIndex<'a> {
     }
 
     /// Returns whether the reported genesis hash matches the group's. If either is unknown, they are assumed to match.
-    fn is_same_chain(group: &DeclaredGroup, report: &GroupReport) -> bool {
+    fn is_same_chain(group: &DeclaredGroup, report: &GroupStatus) -> bool {
         match (group.genesis_hash, report.genesis_hash) {
             (Some(recorded), Some(running)) => recorded == running,
             _ => true,
@@ -173,7 +174,7 @@ impl<'a> ReportIndex<'a> {
         let report = self.report(node).filter(|_| !self.observed.unconfirmed.contains(node));
         report
             .and_then(|it| it.groups.get(&id))
-            .is_some_and(GroupReport::is_opening)
+            .is_some_and(GroupStatus::is_opening)
             || self.observed.opening.contains(&(node.clone(), id))
     }
 

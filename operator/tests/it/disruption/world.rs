@@ -7,9 +7,9 @@ use althing_operator::plan::disruption::{
     Budget, Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, decide, take_snapshot,
 };
 use althing_operator::plan::{
-    Container, Disruption, DisruptionReason, GroupReport, NodeReport, Observed, ObservedProcess, Ports, Process,
-    ProcessState, Verdict,
+    Container, Disruption, DisruptionReason, Observed, ObservedProcess, Ports, Process, ProcessState, Verdict,
 };
+use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
@@ -131,13 +131,13 @@ impl World {
         self.live(ledger) >= FaultModel::Byzantine.quorum(ledger.sealers.len())
     }
 
-    fn report(&self, i: usize) -> NodeReport {
+    fn report(&self, i: usize) -> NodeStatus {
         let groups = self
             .groups
             .iter()
             .enumerate()
             .filter(|(_, ledger)| Self::takes_part(ledger, i));
-        let group_report = |ledger: &Ledger| GroupReport {
+        let group_report = |ledger: &Ledger| GroupStatus {
             height: 7,
             leader: Some(id(ledger.leader)),
             sealers: ledger.sealers.iter().map(|i| id(*i)).collect(),
@@ -148,16 +148,13 @@ impl World {
                 .filter(|i| self.members[**i].is_live())
                 .map(|i| id(*i))
                 .collect(),
-            ..GroupReport::default()
+            ..GroupStatus::default()
         };
-        NodeReport {
+        NodeStatus {
             version: "1".into(),
             protocol_version: 1,
-            tls: althing_operator::plan::report::TlsReport::default(),
-            stores: Default::default(),
-            backups: Default::default(),
-            encryption: None,
             groups: groups.map(|(g, ledger)| (group_id(g), group_report(ledger))).collect(),
+            ..NodeStatus::default()
         }
     }
 

@@ -8,10 +8,10 @@ use althing_operator::controller::attestation::Statement;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, ChainKeyName, ConsortiumName, NodeName};
 use althing_operator::pki::{IssuerMaterial, Profile, Role, inspect, issue, trust_hash};
-use althing_operator::plan::report::CertificateReport;
 use althing_operator::plan::{CertificateOrder, FileContent, FileRef, Identity, IssueReason, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
+use althing_types::status::CertificateStatus;
 use jiff::SignedDuration;
 use serde_json::json;
 
@@ -25,10 +25,11 @@ pub(super) struct LoadedCertificates {
 }
 
 impl LoadedCertificates {
-    pub(super) fn report(&self) -> CertificateReport {
-        CertificateReport {
+    pub(super) fn report(&self) -> CertificateStatus {
+        CertificateStatus {
             trust: trust_hash(self.trusted.iter().map(String::as_str)),
             issuer: inspect::first(&self.agency).unwrap().fingerprint.parse().ok(),
+            ..CertificateStatus::default()
         }
     }
 
@@ -126,7 +127,7 @@ impl Fixture {
                 .peers
                 .into_iter()
                 .filter(|(id, _)| !ids.values().any(|own| own == id));
-            let group_report = althing_operator::plan::report::TlsReport {
+            let group_report = althing_types::status::TlsStatus {
                 certificates: Some(taken.report()),
                 peers: peers.chain(strangers).collect(),
             };

@@ -11,8 +11,9 @@ use althing_operator::genesis::GenesisDocument;
 use althing_operator::governance::{Act, Call, ChainView, Stage};
 use althing_operator::manifest::Manifests;
 use althing_operator::name::GroupName;
-use althing_operator::plan::{GroupReport, Identity, NamespacePlan, NodeReport};
+use althing_operator::plan::{Identity, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
+use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{Address, GroupId, NodeId};
 use serde_json::{Value, json};
 
@@ -216,19 +217,19 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
     );
     fixture.prove_all_live();
     assert_eq!(fixture.role("node-1"), Role::Observer);
-    let before_the_block = GroupReport {
+    let before_the_block = GroupStatus {
         sealers: ["node-0", "node-1", "node-2", "node-3"]
             .map(|name| fixture.id(name))
             .to_vec(),
         in_sync: true,
-        ..GroupReport::default()
+        ..GroupStatus::default()
     };
     let groups = BTreeMap::from([(GroupId::try_from(1).unwrap(), before_the_block)]);
     fixture.edge.observed.reports.insert(
         node("node-0"),
-        NodeReport {
+        NodeStatus {
             groups,
-            ..NodeReport::default()
+            ..NodeStatus::default()
         },
     );
     let plan = fixture.plan();

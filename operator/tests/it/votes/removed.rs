@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use althing_governance::Role;
 use althing_operator::name::GroupName;
-use althing_operator::plan::{GroupReport, GroupRole, NamespacePlan, NodeReport};
+use althing_operator::plan::NamespacePlan;
 use althing_operator::status::ConditionType;
 use althing_types::GroupId;
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use serde_json::json;
 
 use super::{Fixture, member, status};
@@ -43,16 +44,16 @@ fn node_report_of_membership_wins_when_newer_than_chain_view() {
     fixture.block(&plan.acts);
     fixture.prove_all_live();
     let mut says = |height: u64| {
-        let own = GroupReport {
+        let own = GroupStatus {
             genesis_hash: Some(fixture.chain.genesis()),
             role: Some(GroupRole::Sealer),
             height,
-            ..GroupReport::default()
+            ..GroupStatus::default()
         };
         let groups = BTreeMap::from([(GroupId::try_from(1_u32).unwrap(), own)]);
-        let report = NodeReport {
+        let report = NodeStatus {
             groups,
-            ..NodeReport::default()
+            ..NodeStatus::default()
         };
         fixture.edge.observed.reports.insert(node("node-2"), report);
         has_files_of_group_1(&fixture.plan(), "node-2")

@@ -6,6 +6,7 @@ use std::sync::{Arc, LazyLock};
 use althing_rpc::amop::{Amop, Sent};
 use althing_rpc::backend::*;
 use althing_types::GroupId;
+use althing_types::status::{CertificateStatus, GroupRole, GroupStatus, NodeStatus, TlsStatus};
 
 use super::chain::{MemoryGroup, node_id};
 
@@ -84,7 +85,8 @@ impl NodeBackend for MemoryNode {
         let group = |(id, group): (&GroupId, &Arc<MemoryGroup>)| {
             let status = GroupStatus {
                 genesis_hash: Some(group.info().genesis_hash),
-                head: Some(group.head()),
+                height: group.head().height,
+                block_hash: Some(group.head().hash),
                 role: Some(GroupRole::Sealer),
                 in_sync: true,
                 ..GroupStatus::default()
@@ -94,10 +96,12 @@ impl NodeBackend for MemoryNode {
         NodeStatus {
             version: "0.1.0".into(),
             protocol_version: 1,
-            node_id: node_id(1),
+            node_id: Some(node_id(1)),
             started_at: 1_767_225_600,
-            certificates: CertificateStatus::default(),
-            peers: BTreeMap::from([(node_id(2), CertificateStatus::default())]),
+            tls: TlsStatus {
+                certificates: Some(CertificateStatus::default()),
+                peers: BTreeMap::from([(node_id(2), CertificateStatus::default())]),
+            },
             groups: self.groups.iter().map(group).collect(),
             stores: BTreeMap::new(),
             backups: BTreeMap::new(),

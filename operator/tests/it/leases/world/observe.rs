@@ -8,12 +8,11 @@ use althing_operator::plan::disruption::{
     Candidate, ChainLeases, DeclaredGroup, DesiredNode, GroupChain, LeaseContext, LeaseNode, LeasePlan, decide,
     take_snapshot,
 };
-use althing_operator::plan::{
-    Disruption, DisruptionReason, GroupReport, NodeReport, Observed, ObservedProcess, Ports, Process, ProcessState,
-};
+use althing_operator::plan::{Disruption, DisruptionReason, Observed, ObservedProcess, Ports, Process, ProcessState};
 use althing_operator::transaction::ChainTarget;
 use althing_types::B256;
 use althing_types::FaultModel;
+use althing_types::status::{GroupStatus, NodeStatus};
 
 use super::{Group, MemberState, World, account, agency, group_id, group_name, id, instant, name};
 
@@ -40,7 +39,7 @@ impl World {
         observed
     }
 
-    fn report(&self, operator: usize, i: usize) -> NodeReport {
+    fn report(&self, operator: usize, i: usize) -> NodeStatus {
         let groups = self
             .groups
             .iter()
@@ -48,23 +47,20 @@ impl World {
             .filter(|(_, group)| group.sealers.contains(&i));
         let group_report = |(g, group): (usize, &Group)| {
             let block = &group.blocks[self.operators[operator].seen[g]];
-            let group_report = GroupReport {
+            let group_report = GroupStatus {
                 height: block.view.now.height,
                 sealers: group.sealers.iter().map(|i| id(*i)).collect(),
                 in_sync: self.members[i].is == MemberState::InSync,
                 live: block.live.iter().map(|i| id(*i)).collect(),
-                ..GroupReport::default()
+                ..GroupStatus::default()
             };
             (group_id(g), group_report)
         };
-        NodeReport {
+        NodeStatus {
             version: "1".into(),
             protocol_version: 1,
-            tls: althing_operator::plan::report::TlsReport::default(),
-            stores: Default::default(),
-            backups: Default::default(),
-            encryption: None,
             groups: groups.map(group_report).collect(),
+            ..NodeStatus::default()
         }
     }
 

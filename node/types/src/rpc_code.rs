@@ -1,0 +1,50 @@
+//! The codes and causes of the node's JSON-RPC errors (docs/json-rpc.md).
+//!
+//! Ethereum's JSON-RPC uses one code for many different failures. Where a client has to tell them apart, the node puts a
+//! cause, one of the strings below, into the error's `data`. Clients match on codes and causes, never on the message.
+
+/// The request is not a valid JSON-RPC request.
+pub const INVALID_REQUEST: i32 = -32600;
+/// The method does not exist, or is switched off on this node.
+pub const METHOD_NOT_FOUND: i32 = -32601;
+/// The parameters are invalid.
+pub const INVALID_PARAMS: i32 = -32602;
+/// The node failed internally.
+pub const INTERNAL: i32 = -32603;
+/// Ethereum's code for all other errors. Ethereum's tools match the message.
+pub const SERVER: i32 = -32000;
+/// The requested resource does not exist (EIP-1474).
+pub const NOT_FOUND: i32 = -32001;
+/// The resource is not available now, or the request timed out (EIP-1474).
+pub const UNAVAILABLE: i32 = -32002;
+/// The group does not support the request (EIP-1474).
+pub const UNSUPPORTED: i32 = -32004;
+/// The request exceeds a limit (EIP-1474).
+pub const LIMIT_EXCEEDED: i32 = -32005;
+/// The request is too long.
+pub const OVERSIZED: i32 = -32007;
+/// The client is not permitted to make the request (EIP-1193).
+pub const UNAUTHORIZED: i32 = 4100;
+/// go-ethereum's code for blocks and receipts that were pruned. The data is the number of the node's oldest block.
+pub const PRUNED: i32 = 4444;
+/// The call reverted. The data is the revert data.
+pub const REVERTED: i32 = 3;
+
+/// FISCO's code for a group that the node does not have.
+pub const GROUP_MISSING: i32 = -40001;
+/// FISCO's code for a node that is not a member of the group.
+pub const NOT_IN_GROUP: i32 = -40009;
+/// FISCO's code for a group that is not ready on this node.
+pub const NOT_READY: i32 = -40010;
+/// FISCO's code for a request that exceeds `flow_control.limit_req`. Ethereum's methods return it too.
+pub const OVER_RATE: i32 = -40011;
+/// FISCO's code for a client that is not on a group's `sdk_allowlist`. Ethereum's methods return it too.
+pub const NOT_ON_ALLOWLIST: i32 = -40012;
+
+/// The cause given when the node lacks the requested state. It is shorter than a selector in hex, so that no client
+/// mistakes it for a contract's own error.
+pub const NO_STATE: &str = "NoState";
+/// The cause given when the node does not have the requested block yet.
+pub const SYNCING: &str = "Syncing";
+/// The cause given for a transaction whose hash or randomid is already in the pool or in a block.
+pub const DUPLICATE: &str = "Duplicate";

@@ -1,0 +1,179 @@
+//! The status of a node and its groups: the result of the RPC method `althing_status`.
+//!
+//! The node writes these types, and the operator and the command lines read them. Unknown fields are ignored and missing
+//! fields take their defaults, so that different versions can work together. Deserialisation does not limit the length
+//! of texts and lists; a reader that does not trust the node has to do that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::available_range::{HistoryStatus, PastStatus};
+use crate::backup::BackupStatus;
+use crate::encryption::EncryptionStatus;
+use crate::store::StoreStatus;
+use crate::{B256, GroupId, NodeId};
+
+/// The status that a node reports about itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct NodeStatus {
+    /// The version of the node's program.
+    pub version: String,
+    /// The newest protocol version that the program can execute, or 0 if it reports none.
+    pub protocol_version: u32,
+    /// The node's identity, if it reports one.
+    pub node_id: Option<NodeId>,
+    /// The time at which the node started, in seconds since 1970.
+    pub started_at: u64,
+    /// The certificates of the node and its peers.
+    #[serde(flatten)]
+    pub tls: TlsStatus,
+    /// Every group that the node has files for, including those that could not be opened.
+    pub groups: BTreeMap<GroupId, GroupStatus>,
+    /// The external database of each group that has one and is not stopped, even if the group has not started yet.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub stores: BTreeMap<GroupId, StoreStatus>,
+    /// The backups of each running group, if the node takes backups.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub backups: BTreeMap<GroupId, BackupStatus>,
+    /// The state of disk encryption, or `None` if the node does not encrypt its disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<EncryptionStatus>,
+}
+
+/// The certificates of a node and of its peers. They show how far a rollover of the chain certificate has progressed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TlsStatus {
+    /// The node's own certificates, if it reports them.
+    pub certificates: Option<CertificateStatus>,
+    /// The certificates of each connected peer, as the peer last reported them.
+    pub peers: BTreeMap<NodeId, CertificateStatus>,
+}
+
+/// The certificates that one node presents and trusts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct CertificateStatus {
+    /// The SHA-256 of the trusted chain certificates, in ascending byte order, each preceded by its length (4 bytes,
+    /// big-endian).
+    pub trust: B256,
+    /// The SHA-256 of the certificate (DER) that issued the node's certificate, or `None` if a chain certificate did.
+    pub issuer: Option<B256>,
+    /// The time at which the node's certificate expires, in seconds since 1970, or 0 if it is not known.
+    pub not_after: u64,
+}
+
+/// The status of one group, as one node sees it.
+///
+/// For a group that could not be opened, only `halted` and `not_ready` are set.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct GroupStatus {
+    /// The hash of the canonical genesis document that block 0 was made from.
+    pub genesis_hash: Option<B256>,
+    /// The Keccak-256 of the `group.N.ini` that the group was started with, or `None` if there was no such file.
+    pub settings_digest: Option<B256>,
+    /// The height of the last committed block.
+    pub height: u64,
+    /// The hash of the last committed block.
+    pub block_hash: Option<B256>,
+    /// The current view of the consensus.
+    pub view: u64,
+    /// The leader of the current round.
+    pub leader: Option<NodeId>,
+    /// The sealers of the next block, in ascending order.
+    pub sealers: Vec<NodeId>,
+    /// The role that the node's own ledger gives it.
+    pub role: Option<GroupRole>,
+    /// Whether the node has the newest block that it knows of and, if it is a sealer, votes.
+    pub in_sync: bool,
+    /// The reason why the node is not ready, for people to read.
+    pub not_ready: Option<String>,
+    /// The reason why the group has halted on this node, for people to read.
+    pub halted: Option<String>,
+    /// The height at which two different blocks are certified, until the fork is resolved.
+    pub forked_at: Option<u64>,
+    /// Whether transactions have waited half a minute for the next block.
+    #[serde(rename = "standsStill")]
+    pub stalled: bool,
+    /// The incarnation of the node's vote log, while the node abstains. A recovery names it to let the node vote again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ticket: Option<B256>,
+    /// The oldest data that the node has, or `None` if its ledger is complete and has no retention limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub past: Option<PastStatus>,
+    /// The node's checkpoints, and the members that have all old states.
+    pub history: HistoryStatus,
+    /// The sealers that the node sees connected and in sync, which may include itself.
+    pub live: BTreeSet<NodeId>,
+    /// The number of other members of the group that the node is connected to.
+    pub peers: u64,
+}
+
+impl GroupStatus {
+    /// Returns whether the node is in sync and ready, which includes being connected to a quorum.
+    ///
+    /// `in_sync` alone is also true of a node that has just started and has no peers.
+    pub const fn takes_part(&self) -> bool {
+        self.in_sync && self.not_ready.is_none() && self.halted.is_none()
+    }
+
+    /// Returns whether the node is still opening the group, for example while it restores a backup.
+    pub const fn is_opening(&self) -> bool {
+        self.genesis_hash.is_none() && self.role.is_none() && self.not_ready.is_some() && self.halted.is_none()
+    }
+}
+
+/// Returns whether a ledger of this height has yet to reach its node's trusted checkpoint.
+pub fn is_below_checkpoint(history: &HistoryStatus, height: u64) -> bool {
+    history.latest_checkpoint.is_none() && history.trusted_checkpoint.as_ref().is_some_and(|it| height < it.height)
+}
+
+/// The role of a node in a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum GroupRole {
+    /// The node takes part in the consensus.
+    Sealer,
+    /// The node follows the chain without voting.
+    Observer,
+    /// The node's ledger has never listed it. It waits for the votes, or for the block that admitted it.
+    Joining,
+    /// The node's ledger listed it once, and no longer does.
+    Removed,
+    /// A role that this version does not know.
+    #[serde(other)]
+    Other,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn report_parses_by_field_name_and_ignores_unknown_fields() {
+        let id = "07".repeat(64);
+        let answer = serde_json::json!({
+            "version": "0.2.0", "nodeId": id, "uptime": 7,
+            "groups": {"1": {
+                "genesisHash": format!("0x{}", "11".repeat(32)), "settingsDigest": null, "height": 9, "blockHash": B256::ZERO,
+                "view": 2, "leader": id, "sealers": [id], "role": "sealer", "inSync": true, "notReady": null,
+                "halted": null, "live": [id], "standsStill": true, "new": []
+            }, "2": {"role": "witness"}}
+        });
+        let report: NodeStatus = serde_json::from_value(answer).unwrap();
+        let group = |id: u32| &report.groups[&GroupId::try_from(id).unwrap()];
+        assert_eq!((group(1).height, group(1).view, group(1).live.len()), (9, 2, 1));
+        assert_eq!(group(1).role, Some(GroupRole::Sealer));
+        assert!(group(1).takes_part() && !group(2).takes_part());
+        assert!(group(1).stalled);
+        let lonely = GroupStatus {
+            not_ready: Some("it reaches 0 peers".into()),
+            ..group(1).clone()
+        };
+        assert!(!lonely.takes_part());
+        assert_eq!(group(2).role, Some(GroupRole::Other));
+    }
+}
