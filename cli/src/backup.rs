@@ -159,12 +159,6 @@ pub(crate) async fn restore(global: &GlobalArgs, options: &RestoreOptions) -> an
     .await
 }
 
-/// The last block in a node's target, if the node says that its ledger lacks it (`node/src/backup/take.rs`).
-pub(crate) fn lacked_height(backup: &BackupStatus) -> Option<u64> {
-    let rest = backup.error.as_ref()?.strip_prefix("the target has block ")?;
-    rest.split_once(',')?.0.parse().ok()
-}
-
 /// The end of a line of `status` about a group.
 pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
     let last = backup.last_good.and_then(|it| {

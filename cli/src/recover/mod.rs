@@ -19,7 +19,6 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
 
-use crate::backup::lacked_height;
 use crate::status::{Backend, GroupState, MemberState, NamespaceStatus};
 use crate::terminal::output::{self, Format};
 use crate::vote::NamespaceIndex;
@@ -185,7 +184,7 @@ async fn check_preconditions(
             node.name,
             document.block
         );
-        let saved = member.backup.as_ref().and_then(lacked_height);
+        let saved = member.backup.as_ref().and_then(|backup| backup.missing_height);
         if let Some(saved) = saved.filter(|saved| *saved > document.height) {
             bail!(
                 "the backups of Node {} reach block {saved}, and this recovery would give up all after block {}. Give the node an empty \

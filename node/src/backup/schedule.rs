@@ -17,7 +17,7 @@ use tracing::error;
 
 use super::archive::{Archive, Location};
 use super::lock;
-use super::take::Backup;
+use super::take::{Backup, MissingBlock};
 use crate::os::clock::{Clock, unix_seconds};
 use crate::os::durable;
 use crate::os::one_line::one_line;
@@ -150,7 +150,7 @@ impl Worker {
                 Ok(_) => (began + interval, RETRY),
                 Err(_) => (Instant::now() + retry.min(interval), (retry * 2).min(interval)),
             };
-            self.record(outcome.map_err(|error| one_line(&error)));
+            self.record(outcome);
             let _ = fs::remove_file(&begun);
         }
     }
@@ -173,9 +173,15 @@ impl Worker {
         backup.take()
     }
 
-    fn record(&self, outcome: Result<GoodBackup, String>) {
+    fn record(&self, outcome: anyhow::Result<GoodBackup>) {
         let mut record = self.record.lock().clone();
         let status = &mut record.status;
+        let missing = outcome
+            .as_ref()
+            .err()
+            .and_then(anyhow::Error::downcast_ref::<MissingBlock>);
+        status.missing_height = missing.map(MissingBlock::height);
+        let outcome = outcome.map_err(|error| one_line(&error));
         if let (Err(why), None) = (&outcome, &status.error) {
             error!(
                 alarm = "backup_failed",

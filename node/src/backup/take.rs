@@ -66,6 +66,35 @@ fn next(newest: &Index, present: Present) -> Next {
     }
 }
 
+/// A backup was refused because the ledger does not have the newest block in the target.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum MissingBlock {
+    #[error(
+        "the target has block {height}, which this ledger lacks: it ends at block {head}. Backups go on when the node has caught up; if no \
+         peer has the blocks, give the node an empty disk again, so that it restores them"
+    )]
+    Behind { height: u64, head: u64 },
+    #[error(
+        "the target has block {height}, with hash {hash}, and this ledger has {other} there without a recovery. If the backups are right, \
+         give the node an empty disk again; if the ledger is, move {target} away"
+    )]
+    Diverged {
+        height: u64,
+        hash: B256,
+        other: B256,
+        target: String,
+    },
+}
+
+impl MissingBlock {
+    /// Returns the height of the newest block in the target.
+    pub(super) const fn height(&self) -> u64 {
+        match self {
+            Self::Behind { height, .. } | Self::Diverged { height, .. } => *height,
+        }
+    }
+}
+
 pub(super) struct Backup<'a> {
     pub(super) archive: &'a Archive,
     pub(super) ledger: &'a Ledger,
@@ -101,20 +130,16 @@ impl Backup<'_> {
                 head.height,
                 newest.height
             ),
-            // `recover` reads the height from the beginning of these two (`cli/src/backup.rs`).
-            Some((Next::Behind, newest)) => bail!(
-                "the target has block {}, which this ledger lacks: it ends at block {}. Backups go on when the node has caught up; if no \
-                 peer has the blocks, give the node an empty disk again, so that it restores them",
-                newest.height,
-                head.height
-            ),
-            Some((Next::Diverged(other), newest)) => bail!(
-                "the target has block {}, with hash {}, and this ledger has {other} there without a recovery. If the backups are right, \
-                 give the node an empty disk again; if the ledger is, move {} away",
-                newest.height,
-                newest.hash,
-                archive.shown("")
-            ),
+            Some((Next::Behind, newest)) => bail!(MissingBlock::Behind {
+                height: newest.height,
+                head: head.height
+            }),
+            Some((Next::Diverged(other), newest)) => bail!(MissingBlock::Diverged {
+                height: newest.height,
+                hash: newest.hash,
+                other,
+                target: archive.shown("")
+            }),
             Some((next, newest)) if next != Next::Full && !self.is_full && self.is_whole(&newest, numbers)? => {
                 // Also before a full backup, which may take hours or find no room.
                 if next == Next::Increment {

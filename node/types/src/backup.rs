@@ -78,6 +78,10 @@ pub struct BackupStatus {
     pub last_good: Option<GoodBackup>,
     /// Why the last attempt failed, with the remedy.
     pub error: Option<String>,
+    /// The height of the newest block in the target, if the last attempt failed because the ledger does not have that
+    /// block. `recover` reads it, so that it does not abandon blocks that survive only in a backup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing_height: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -109,6 +109,7 @@ fn status_has_the_oldest_good_backup_and_names_a_failure() {
         let backups = BackupStatus {
             last_good: Some(GoodBackup { taken_at, height: 3 }),
             error: error.map(str::to_owned),
+            missing_height: None,
         };
         let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
         report.backups.insert(group.try_into().unwrap(), backups);
