@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use althing_client::jsonrpc;
 use althing_e2e::{Consortium, Member, SdkFolder};
 use anyhow::{Context, ensure};
 use rustls::pki_types::pem::PemObject;
@@ -30,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// A request for each transaction.
 pub(crate) fn frames(batch: &[&Signed]) -> Vec<u8> {
     let one = |signed: &&Signed| {
-        let call = json!({"jsonrpc": "2.0", "id": 1, "method": "sendRawTransaction", "params": [GROUP, signed.raw]});
+        let call = jsonrpc::request("sendRawTransaction", json!([GROUP, signed.raw]));
         frame(RPC, signed.hash.0, &call.to_string())
     };
     batch.iter().flat_map(one).collect()

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::B256;
+use althing_client::jsonrpc;
 use althing_e2e::Rpc;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
@@ -98,8 +99,7 @@ pub(crate) async fn under_load(chain: &Chain, rate: u64, seconds: u64) -> anyhow
 }
 
 fn batch(chunk: &[Signed]) -> Value {
-    let call =
-        |one: &Signed| json!({"jsonrpc": "2.0", "id": 1, "method": "eth_sendRawTransaction", "params": [one.raw]});
+    let call = |one: &Signed| jsonrpc::request("eth_sendRawTransaction", json!([one.raw]));
     Value::Array(chunk.iter().map(call).collect())
 }
 

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use althing_client::jsonrpc;
 use althing_e2e::Rpc;
 use anyhow::Context;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::task::JoinHandle;
 
 use crate::chain::Chain;
@@ -61,10 +62,8 @@ pub(crate) fn bodies_as(
 }
 
 fn json_batch(batch: &[&Signed]) -> Vec<u8> {
-    let calls = batch.iter().enumerate().map(
-        |(id, signed)| json!({"jsonrpc": "2.0", "id": id, "method": "eth_sendRawTransaction", "params": [signed.raw]}),
-    );
-    Value::Array(calls.collect()).to_string().into_bytes()
+    let calls = batch.iter().map(|signed| ("eth_sendRawTransaction", [&signed.raw]));
+    jsonrpc::batch(calls).to_string().into_bytes()
 }
 
 /// Counts the transactions in a chain's blocks as they come.
@@ -275,7 +274,7 @@ mod tests {
         let queues = bodies(&signed(6), 3, 2, 2);
         let raws = |queue: &[Body]| -> Vec<String> {
             let of = |body: &Body| -> Vec<String> {
-                let calls: Vec<Value> = serde_json::from_slice(&body.bytes).unwrap();
+                let calls: Vec<serde_json::Value> = serde_json::from_slice(&body.bytes).unwrap();
                 calls
                     .iter()
                     .map(|call| call["params"][0].as_str().unwrap().to_owned())

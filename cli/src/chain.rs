@@ -39,15 +39,11 @@ pub(crate) async fn fetch_reports(
     view: &LocalView,
     namespace: &Namespace,
 ) -> anyhow::Result<BTreeMap<NodeName, NodeStatus>> {
-    let request = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let mut all = BTreeMap::new();
     for node in running(view, namespace)? {
         let ports = &node.process.ports;
         let client = NodeClient::new(ports.rpc, ports.metrics)?.with_admin_token(&node);
-        let Ok::<Value, _>(mut answer) = client.post("/", &request).await else {
-            continue;
-        };
-        if let Ok(report) = serde_json::from_value::<NodeStatus>(answer["result"].take()) {
+        if let Ok(report) = client.call("/", "althing_status", json!([])).await {
             all.insert(node.process.node, report);
         }
     }

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use althing_client::http::{Client, Limits, Request, json_request};
+use althing_client::jsonrpc;
 use althing_local_edge::LocalNode;
 use althing_types::GroupId;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use anyhow::{Context, bail};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::metrics::{Sample, sample};
 
@@ -18,20 +19,15 @@ use crate::metrics::{Sample, sample};
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(3);
 /// Bytes an answer may have.
 const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
+const USER_AGENT: &str = "althing";
 
 /// One node's listeners.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeClient {
-    http: reqwest::Client,
+    http: Client,
     rpc: String,
     metrics: String,
     token_file: Option<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct RpcResponse {
-    result: Option<Value>,
-    error: Option<Value>,
 }
 
 impl NodeClient {
@@ -51,12 +47,12 @@ impl NodeClient {
     }
 
     /// As [`Self::reader`], with the open connections of `http`.
-    pub(crate) fn sharing(http: &reqwest::Client, node: &LocalNode) -> Self {
+    pub(crate) fn sharing(http: &Client, node: &LocalNode) -> Self {
         let ports = node.process.ports;
         Self::over(http.clone(), ports.rpc, ports.metrics).with_any_admin_token(node)
     }
 
-    fn over(http: reqwest::Client, rpc_port: u16, metrics_port: u16) -> Self {
+    fn over(http: Client, rpc_port: u16, metrics_port: u16) -> Self {
         Self {
             http,
             rpc: format!("http://127.0.0.1:{rpc_port}"),
@@ -80,23 +76,18 @@ impl NodeClient {
 
     /// Calls a method of FISCO's at `/`, or of Ethereum's at `/group/<id>`.
     pub(crate) async fn call<T: DeserializeOwned>(&self, path: &str, method: &str, params: Value) -> anyhow::Result<T> {
-        let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let answer: RpcResponse = self.post(path, &body).await.with_context(|| format!("call {method}"))?;
-        if let Some(error) = answer.error {
-            bail!("{method} at {}{path} answered {error}", self.rpc);
+        let body = jsonrpc::request(method, params);
+        let answer: Value = self.post(path, &body).await.with_context(|| format!("call {method}"))?;
+        if jsonrpc::error(&answer).is_some() {
+            bail!("{method} at {}{path} answered {}", self.rpc, answer["error"]);
         }
-        serde_json::from_value(answer.result.unwrap_or(Value::Null))
-            .with_context(|| format!("read the answer of {method}"))
+        jsonrpc::result(&answer).with_context(|| format!("read the answer of {method}"))
     }
 
     /// Posts a request, or a batch of them, as it is.
     pub(crate) async fn post<T: DeserializeOwned>(&self, path: &str, body: &Value) -> anyhow::Result<T> {
         let url = format!("{}{path}", self.rpc);
-        let mut request = self
-            .http
-            .post(&url)
-            .header("content-type", "application/json")
-            .body(body.to_string());
+        let mut request = Request::builder().uri(&url).header("user-agent", USER_AGENT);
         if let Some(file) = &self.token_file {
             let token = std::fs::read_to_string(file).with_context(|| {
                 format!(
@@ -104,41 +95,43 @@ impl NodeClient {
                     file.display()
                 )
             })?;
-            request = request.bearer_auth(token);
+            request = request.header("authorization", format!("Bearer {token}"));
         }
-        let (_, text) = read(request).await.with_context(|| format!("ask {url}"))?;
-        serde_json::from_str(&text).with_context(|| format!("read the answer of {url}"))
+        let response = self.http.send(json_request(request, Some(body))?).await;
+        let response = response.with_context(|| format!("ask {url}"))?;
+        serde_json::from_slice(response.body()).with_context(|| format!("read the answer of {url}"))
     }
 
     /// Whether `/readyz` succeeds for these groups, and its body.
     pub(crate) async fn readiness(&self, groups: &BTreeSet<GroupId>) -> anyhow::Result<(bool, String)> {
         let ids: Vec<_> = groups.iter().map(ToString::to_string).collect();
         let url = format!("{}/readyz?among={}", self.metrics, ids.join(","));
-        read(self.http.get(&url)).await.with_context(|| format!("ask {url}"))
+        get(&self.http, &url).await.with_context(|| format!("ask {url}"))
     }
 
     /// `/metrics`.
     pub(crate) async fn metrics(&self) -> anyhow::Result<Vec<Sample>> {
         let url = format!("{}/metrics", self.metrics);
-        let (_, text) = read(self.http.get(&url)).await.with_context(|| format!("ask {url}"))?;
+        let (_, text) = get(&self.http, &url).await.with_context(|| format!("ask {url}"))?;
         Ok(text.lines().filter_map(sample).collect())
     }
 }
 
-pub(crate) fn http_client(timeout: Duration) -> anyhow::Result<reqwest::Client> {
-    let builder = reqwest::Client::builder().user_agent("althing").timeout(timeout);
-    builder.no_proxy().build().context("make an HTTP client")
+pub(crate) fn http_client(timeout: Duration) -> anyhow::Result<Client> {
+    let limits = Limits {
+        timeout,
+        connect_timeout: None,
+        response_bytes_max: RESPONSE_BYTES_MAX,
+    };
+    Client::plain(limits).context("make an HTTP client")
 }
 
-pub(crate) async fn read(request: reqwest::RequestBuilder) -> anyhow::Result<(bool, String)> {
-    let mut response = request.send().await?;
-    let is_success = response.status().is_success();
-    let mut bytes = Vec::new();
-    while let Some(chunk) = response.chunk().await? {
-        if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
-            bail!("the answer has more than {RESPONSE_BYTES_MAX} bytes");
-        }
-        bytes.extend_from_slice(&chunk);
-    }
-    Ok((is_success, String::from_utf8_lossy(&bytes).into_owned()))
+/// Sends a GET request. Returns whether its status is a success, and the body.
+pub(crate) async fn get(http: &Client, url: &str) -> anyhow::Result<(bool, String)> {
+    let request = Request::builder().uri(url).header("user-agent", USER_AGENT);
+    let response = http.send(json_request(request, None)?).await?;
+    Ok((
+        response.status().is_success(),
+        String::from_utf8_lossy(response.body()).into_owned(),
+    ))
 }

@@ -19,7 +19,6 @@ pub mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 pub mod group;
-mod https;
 pub mod metrics;
 pub mod os;
 pub mod program;

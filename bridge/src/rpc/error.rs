@@ -2,7 +2,7 @@
 
 use alloy_primitives::{Address, B256, Bytes};
 use alloy_sol_types::{Revert, SolError};
-use serde_json::Value;
+use althing_client::jsonrpc::ErrorObject;
 
 const TEXT_CHARACTERS_MAX: usize = 400;
 /// The JSON-RPC error code that a group's node returns when a log query has too many results.
@@ -57,17 +57,17 @@ impl Error {
     }
 
     /// Converts the `error` member of a JSON-RPC response into `Reverted` or `Refused`.
-    pub(super) fn of(endpoint: &str, error: &Value) -> Self {
-        let code = error["code"].as_i64();
-        let message = error["message"].as_str().unwrap_or_default();
-        if code == Some(3) || message.contains("execution reverted") {
-            let data = error["data"].as_str().and_then(|data| data.parse::<Bytes>().ok());
+    pub(super) fn of(endpoint: &str, error: &ErrorObject) -> Self {
+        let message = error.message.as_str();
+        // Some third-party servers mark a revert only by this text.
+        if error.code == 3 || message.contains("execution reverted") {
+            let data = error.data.as_str().and_then(|data| data.parse::<Bytes>().ok());
             let revert = data.and_then(|data| Revert::abi_decode(&data).ok());
             return Self::Reverted(printable(revert.as_ref().map_or(message, Revert::reason)));
         }
         Self::Refused {
             endpoint: endpoint.to_owned(),
-            code: code.unwrap_or_default(),
+            code: error.code,
             message: printable(message),
         }
     }

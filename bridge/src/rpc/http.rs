@@ -6,17 +6,13 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use althing_bridge_types::ClientTls;
+use althing_client::http::{Client, Error as HttpError, Limits, json_request};
+use althing_client::tls::{self, ClientCertificate};
 use anyhow::{Context, ensure};
 use base64::Engine as _;
-use bytes::Bytes;
 use futures::future::BoxFuture;
-use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::header::AUTHORIZATION;
 use http::{HeaderValue, Request, Uri};
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
@@ -24,17 +20,16 @@ use serde_json::Value;
 
 use super::error::Error;
 
-const TIMEOUT: Duration = Duration::from_secs(15);
-const ANSWER_BYTES_MAX: usize = 8 << 20;
+const LIMITS: Limits = Limits {
+    timeout: Duration::from_secs(15),
+    connect_timeout: None,
+    response_bytes_max: 8 << 20,
+};
 /// The minimum length of a URL component that is redacted from error messages. Shorter components are not API keys, and
 /// redacting them would garble ordinary words.
 const SECRET_BYTES_MIN: usize = 8;
 
-static SYSTEM_ROOTS: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    Arc::new(roots)
-});
+static SYSTEM_ROOTS: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| Arc::new(tls::system_roots()));
 
 /// A transport that carries requests to one JSON-RPC server.
 pub trait Transport: Send + Sync {
@@ -52,8 +47,7 @@ pub struct Http {
     authorization: Option<HeaderValue>,
     /// The components of the URL to redact from error messages, since TLS and server errors may quote them.
     secrets: Vec<String>,
-    client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
-    timeout: Duration,
+    client: Client,
 }
 
 impl Http {
@@ -70,11 +64,6 @@ impl Http {
         let user = uri.authority().and_then(|it| it.as_str().rsplit_once('@'));
         let basic = user.map(|(user, _)| format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(user)));
         let config = tls_config(tls, uri.scheme_str() == Some("https"))?;
-        let mut tcp = HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        let connector = HttpsConnectorBuilder::new().with_tls_config(config).https_or_http();
-        let connector = connector.enable_http1().wrap_connector(tcp);
         let parts = url.split(['/', '?', '&', '=', ':', '@', '.']);
         Ok(Self {
             name: name.to_owned(),
@@ -83,10 +72,7 @@ impl Http {
                 .filter(|it| it.len() >= SECRET_BYTES_MIN)
                 .map(str::to_owned)
                 .collect(),
-            client: Client::builder(TokioExecutor::new())
-                .pool_timer(TokioTimer::new())
-                .build(connector),
-            timeout: TIMEOUT,
+            client: Client::new(config, LIMITS),
             uri,
         })
     }
@@ -100,7 +86,10 @@ impl Http {
     /// Sets the timeout for a request, including reading its whole response. The default is 15 s.
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Self {
-        Self { timeout, ..self }
+        Self {
+            client: self.client.with_timeout(timeout),
+            ..self
+        }
     }
 
     fn hidden(&self, text: &str) -> String {
@@ -109,18 +98,13 @@ impl Http {
     }
 
     async fn exchange(&self, body: &Value) -> anyhow::Result<Value> {
-        let mut request = Request::post(&self.uri).header(CONTENT_TYPE, "application/json");
+        let mut request = Request::builder().uri(&self.uri);
         if let Some(authorization) = &self.authorization {
             request = request.header(AUTHORIZATION, authorization);
         }
-        let response = self.client.request(request.body(body.to_string().into())?).await?;
+        let response = self.client.send(json_request(request, Some(body))?).await?;
         let status = response.status();
-        let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| match error.downcast::<LengthLimitError>() {
-            Ok(too_long) => anyhow::Error::new(*too_long),
-            Err(other) => anyhow::Error::from_boxed(other),
-        })?;
-        let mut answer: Value = serde_json::from_slice(&body.to_bytes()).unwrap_or_default();
+        let mut answer: Value = serde_json::from_slice(response.body()).unwrap_or_default();
         ensure!(
             answer.get("result").is_some() || answer["error"].is_object(),
             "HTTP status {status} without JSON-RPC"
@@ -139,37 +123,35 @@ impl Transport for Http {
 
     fn post<'a>(&'a self, request: &'a Value) -> BoxFuture<'a, Result<Value, Error>> {
         Box::pin(async move {
-            let endpoint = self.name.clone();
-            let why = match tokio::time::timeout(self.timeout, self.exchange(request)).await {
-                Ok(Ok(answer)) => return Ok(answer),
-                Ok(Err(error)) if error.is::<LengthLimitError>() => return Err(Error::TooLong { endpoint }),
-                Ok(Err(error)) => super::printable(&self.hidden(&error.root_cause().to_string())),
-                Err(_) => format!("none within {:?}", self.timeout),
-            };
-            Err(Error::Unreachable { endpoint, why })
+            self.exchange(request).await.map_err(|error| {
+                let endpoint = self.name.clone();
+                let why = match error.downcast_ref() {
+                    Some(HttpError::TooLarge { .. }) => return Error::TooLong { endpoint },
+                    Some(HttpError::TimedOut(timeout)) => format!("none within {timeout:?}"),
+                    _ => super::printable(&self.hidden(&error.root_cause().to_string())),
+                };
+                Error::Unreachable { endpoint, why }
+            })
         })
     }
 }
 
-#[expect(deprecated, reason = "ring stays the provider of our connections")]
-fn tls_config(tls: Option<&ClientTls>, is_needed: bool) -> anyhow::Result<ClientConfig> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions()?;
+fn tls_config(files: Option<&ClientTls>, is_needed: bool) -> anyhow::Result<ClientConfig> {
     let mut roots = RootCertStore::empty();
-    let Some(tls) = tls else {
+    let Some(files) = files else {
         let roots = if is_needed {
             Arc::clone(&SYSTEM_ROOTS)
         } else {
             Arc::new(roots)
         };
-        return Ok(builder.with_root_certificates(roots).with_no_client_auth());
+        return Ok(tls::config(roots, None)?);
     };
-    roots.add_parsable_certificates(certificates(&tls.ca_file)?);
-    let key = PrivateKeyDer::from_pem_file(&tls.key_file);
-    let key = key.with_context(|| format!("read the key in {}", tls.key_file.display()))?;
-    let config = builder.with_root_certificates(roots);
-    let config = config.with_client_auth_cert(certificates(&tls.certificate_file)?, key);
-    config.with_context(|| format!("use the certificate in {}", tls.certificate_file.display()))
+    roots.add_parsable_certificates(certificates(&files.ca_file)?);
+    let key = PrivateKeyDer::from_pem_file(&files.key_file);
+    let key = key.with_context(|| format!("read the key in {}", files.key_file.display()))?;
+    let chain = certificates(&files.certificate_file)?;
+    tls::config(roots, Some(ClientCertificate { chain, key }))
+        .with_context(|| format!("use the certificate in {}", files.certificate_file.display()))
 }
 
 fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use alloy_primitives::{Address, Bytes, U64};
 use alloy_sol_types::SolCall;
 use althing_bridge_types::Finality;
+use althing_client::jsonrpc;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -37,19 +38,21 @@ struct Endpoint {
 }
 
 impl Endpoint {
-    async fn ask(&self, method: &str, params: &Value) -> Result<Value, Error> {
-        let request = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+    async fn ask<T: DeserializeOwned>(&self, method: &str, params: &Value) -> Result<T, Error> {
+        let request = jsonrpc::request(method, params);
         let answer = self.transport.post(&request).await;
-        let mut answer = answer.inspect_err(|_| self.is_checked.store(false, Relaxed))?;
-        if let Some(error) = answer.get("error").filter(|it| !it.is_null()) {
-            return Err(Error::of(self.transport.name(), error));
-        }
-        Ok(answer.get_mut("result").map(Value::take).unwrap_or_default())
+        let answer = answer.inspect_err(|_| self.is_checked.store(false, Relaxed))?;
+        jsonrpc::result(&answer).map_err(|error| match error {
+            jsonrpc::Error::Refused(error) => Error::of(self.transport.name(), &error),
+            _ => Error::Malformed {
+                method: method.to_owned(),
+            },
+        })
     }
 
     async fn request<T: DeserializeOwned>(&self, expected: u64, method: &str, params: &Value) -> Result<T, Error> {
         if !self.is_checked.load(Relaxed) {
-            let found = shaped::<U64>("eth_chainId", self.ask("eth_chainId", &json!([])).await?)?.to();
+            let found = self.ask::<U64>("eth_chainId", &json!([])).await?.to();
             if found != expected {
                 let endpoint = self.transport.name().to_owned();
                 return Err(Error::WrongChain {
@@ -60,7 +63,7 @@ impl Endpoint {
             }
             self.is_checked.store(true, Relaxed);
         }
-        shaped(method, self.ask(method, params).await?)
+        self.ask(method, params).await
     }
 }
 

@@ -8,6 +8,7 @@ use althing_cli::describe_error;
 use althing_cli::doctor::Finding;
 use althing_cli::status::{AbiFile, Backend, Gap, NamespaceStatus, Observation, Pending, StatusClient, Unreachable};
 use althing_cli::vote::NamespaceIndex;
+use althing_client::http::Connection;
 use althing_kubernetes::node_client::{AdminCredentials, tls_over};
 use althing_kubernetes::{names, secrets};
 use althing_operator::manifest::NamespaceManifests;
@@ -30,7 +31,7 @@ use crate::index::index;
 use crate::reports::{self, within};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
-use crate::tunnels::{Connection, Endpoint, Tunnels, no_answer};
+use crate::tunnels::{Endpoint, Tunnels, exchange, no_answer};
 
 /// How long a node may take to answer a page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -216,7 +217,7 @@ impl ClusterBackend {
     pub(crate) async fn administer(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         let sent = Box::pin(async {
             let mut connection = self.connect_rpc(node, Endpoint::RpcAsAdmin, ADMIN_TIMEOUT).await?;
-            connection.send(path, Some(request)).await
+            exchange(&mut connection, path, Some(request)).await
         });
         parse(node, within(ADMIN_TIMEOUT, sent).await)
     }
@@ -244,7 +245,9 @@ impl ClusterBackend {
         };
         let host = format!("{}.{}.svc", names::node(node), self.namespace());
         let stream = tls_over(stream, &trust.map_err(no_answer)?, admin.as_ref(), &host).await;
-        Connection::over(stream.map_err(no_answer)?, &host, Some(forward)).await
+        Connection::over(stream.map_err(no_answer)?, &host, forward)
+            .await
+            .map_err(no_answer)
     }
 
     async fn admin_credentials(
@@ -412,10 +415,10 @@ mod tests {
         let request = json!({});
         let response = async {
             let stream = tls_over(ours, trust, admin, HOST).await.map_err(no_answer)?;
-            let mut connection = Connection::over(stream, HOST, None).await?;
+            let mut connection = Connection::over(stream, HOST, ()).await.map_err(no_answer)?;
             // The second request shows that the connection stays usable.
-            connection.send("/first", Some(&request)).await?;
-            connection.send("/", Some(&request)).await
+            exchange(&mut connection, "/first", Some(&request)).await?;
+            exchange(&mut connection, "/", Some(&request)).await
         };
         let (answer, ()) = tokio::join!(response, serve(theirs, issuer));
         parse(&NodeName::new("node-0").unwrap(), answer).map_err(|error| error.to_string())

@@ -8,6 +8,7 @@ use althing_cli::metrics::sample;
 use althing_cli::status::{
     Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
+use althing_client::http::Connection;
 use althing_crds::v1alpha1::{ConsensusType, Node};
 use althing_kubernetes::lower::LiveFacts;
 use althing_kubernetes::placement::placement;
@@ -22,7 +23,7 @@ use kube::Client;
 
 use crate::index::index;
 use crate::snapshot::NamespaceSnapshot;
-use crate::tunnels::{Connection, Endpoint, InPod, Tunnels, no_answer};
+use crate::tunnels::{Endpoint, InPod, Tunnels, no_answer};
 
 /// How long a command waits for one node.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
@@ -80,7 +81,7 @@ pub(crate) async fn get(
 ) -> Result<String, Unreachable> {
     let connect = Box::pin(async {
         let (forward, stream) = tunnels.open(node, port, patience).await?;
-        Connection::over(stream, "localhost", Some(forward)).await
+        Connection::over(stream, "localhost", forward).await.map_err(no_answer)
     });
     tunnels.send((node, Endpoint::Metrics), connect, path, None).await
 }

@@ -6,20 +6,16 @@ use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
 use althing_cli::status::{Gap, Unreachable};
+use althing_client::http::Connection;
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Bytes;
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper::{Method, Request, StatusCode, header};
-use hyper_util::rt::TokioIo;
+use hyper::StatusCode;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::Portforwarder;
 use kube::client::UpgradeConnectionError;
 use kube::{Api, Client};
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::task::JoinHandle;
 
 use crate::snapshot::describe_api_error;
 
@@ -71,51 +67,17 @@ impl Drop for Forward {
     }
 }
 
-pub(crate) struct Connection {
-    sender: SendRequest<Full<Bytes>>,
-    host: String,
-    /// Drives the connection, and holds its [`Forward`].
-    task: JoinHandle<()>,
-}
-
-impl Drop for Connection {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
-}
-
-impl Connection {
-    /// `forward` is kept for as long as the connection lasts.
-    pub(crate) async fn over(
-        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        host: &str,
-        forward: Option<Forward>,
-    ) -> Result<Self, Unreachable> {
-        let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(no_answer)?;
-        let task = tokio::spawn(async move {
-            // Its error reaches the request that is under way.
-            let _ = connection.await;
-            drop(forward);
-        });
-        let host = host.to_owned();
-        Ok(Self { sender, host, task })
-    }
-
-    /// A POST of `body`, else a GET. Returns the body of the response, whatever its status.
-    pub(crate) async fn send(&mut self, path: &str, body: Option<&Value>) -> Result<String, Unreachable> {
-        let request = Request::builder()
-            .method(body.map_or(Method::GET, |_| Method::POST))
-            .uri(path)
-            .header(header::HOST, &self.host)
-            .header(header::CONTENT_TYPE, "application/json")
-            .body(Full::from(body.map(Value::to_string).unwrap_or_default()))
-            .map_err(no_answer)?;
-        self.sender.ready().await.map_err(no_answer)?;
-        let response = self.sender.send_request(request).await.map_err(no_answer)?;
-        let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await;
-        let body = body.map_err(|error| Unreachable::NoAnswer(format!("{path}: {error}")))?;
-        Ok(String::from_utf8_lossy(&body.to_bytes()).into_owned())
-    }
+/// Sends a POST of `body`, or a GET if there is none. Returns the body of the response, whatever its status.
+pub(crate) async fn exchange(
+    connection: &mut Connection,
+    path: &str,
+    body: Option<&Value>,
+) -> Result<String, Unreachable> {
+    let bytes = connection
+        .send(path, body, RESPONSE_BYTES_MAX)
+        .await
+        .map_err(no_answer)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 pub(crate) fn no_answer(error: impl Into<anyhow::Error>) -> Unreachable {
@@ -184,14 +146,17 @@ impl Tunnels {
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = idle().get_mut(&key).and_then(Vec::pop);
         let reused = match kept {
-            Some(mut connection) => connection.send(path, body).await.ok().map(|text| (connection, text)),
+            Some(mut connection) => exchange(&mut connection, path, body)
+                .await
+                .ok()
+                .map(|text| (connection, text)),
             None => None,
         };
         let (connection, text) = match reused {
             Some(answered) => answered,
             None => {
                 let mut connection = connect.await?;
-                let text = connection.send(path, body).await?;
+                let text = exchange(&mut connection, path, body).await?;
                 (connection, text)
             }
         };

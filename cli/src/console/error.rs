@@ -1,7 +1,7 @@
 //! Why a command has no answer.
 
+use althing_client::jsonrpc::ErrorObject;
 use althing_types::rpc_code::{NO_STATE, PRUNED, SYNCING};
-use serde_json::Value;
 
 use super::codes;
 use super::parse::ParseError;
@@ -9,8 +9,8 @@ use crate::outcome::describe_error;
 
 /// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
 /// (docs/json-rpc.md, "History that a node lacks").
-pub fn is_missing_history(error: &Value) -> bool {
-    error["code"] == PRUNED || matches!(error["data"].as_str(), Some(NO_STATE | SYNCING))
+pub fn is_missing_history(error: &ErrorObject) -> bool {
+    error.code == i64::from(PRUNED) || matches!(error.data.as_str(), Some(NO_STATE | SYNCING))
 }
 
 #[derive(Debug, thiserror::Error)]

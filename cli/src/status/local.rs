@@ -48,7 +48,7 @@ pub struct LocalBackend {
     pub(crate) namespace: Namespace,
     /// Manifests to use instead of those of the last `up`.
     source: Option<PathBuf>,
-    http: reqwest::Client,
+    http: althing_client::http::Client,
     manifests: Mutex<Option<(Versions, Declared)>>,
     genesis: Mutex<BTreeMap<GroupName, Recorded>>,
 }
@@ -254,7 +254,7 @@ impl LocalBackend {
     async fn ask_agent(&self, agent: LocalAgent) -> (AgentName, OwnAgent) {
         let asked = async {
             let url = format!("http://127.0.0.1:{}{STATUS_PATH}", agent.port);
-            anyhow::Ok(serde_json::from_str(&rpc::read(self.http.get(url)).await?.1)?)
+            anyhow::Ok(serde_json::from_str(&rpc::get(&self.http, &url).await?.1)?)
         };
         let report = match agent.pid {
             Some(_) => asked

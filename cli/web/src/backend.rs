@@ -1,11 +1,12 @@
 //! The pages' access to nodes. The backend below may show an administrator's credentials, so only reading methods pass.
 
 use althing_cli::status::{AbiFile, NamespaceStatus, StatusClient};
+use althing_client::jsonrpc;
 use althing_operator::name::NodeName;
 use althing_types::GroupId;
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// The JSON-RPC methods that a page may call. None of them changes anything.
 const READING: &[&str] = &[
@@ -69,18 +70,13 @@ impl Backend {
         group: GroupId,
         calls: &[(&str, Value)],
     ) -> anyhow::Result<Vec<T>> {
-        let request = |(id, (method, params)): (usize, &(&str, Value))| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params});
-        let batch = calls.iter().enumerate().map(request).collect();
-        let mut answers = match self.read(scene, group, &batch).await? {
-            Value::Array(answers) if answers.len() == calls.len() => answers,
-            other => bail!("a batch of {} calls was answered with {}", calls.len(), other["error"]),
+        let batch = jsonrpc::batch(calls.iter().cloned());
+        let answers = self.read(scene, group, &batch).await?;
+        let result = |(id, (method, _)): (usize, &(&str, Value))| {
+            let result = jsonrpc::find(&answers, id).and_then(jsonrpc::result);
+            result.with_context(|| format!("read the answer of {method}"))
         };
-        answers.sort_by_key(|answer| answer["id"].as_u64());
-        let result = |((method, _), answer): (&(&str, Value), Value)| {
-            ensure!(answer["error"].is_null(), "{method} answered {}", answer["error"]);
-            T::deserialize(&answer["result"]).with_context(|| format!("read the answer of {method}"))
-        };
-        calls.iter().zip(answers).map(result).collect()
+        calls.iter().enumerate().map(result).collect()
     }
 
     /// The files that should hold contracts' ABIs.
@@ -107,6 +103,8 @@ fn only_reads(request: &Value) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

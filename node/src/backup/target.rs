@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use althing_client::http::{Client, Limits};
 use althing_types::backup::{ACCESS_KEY_FILE, BackupConfig, CA_FILE, SECRET_KEY_FILE};
 use anyhow::{Context, ensure};
 use http_body_util::{BodyExt, Full};
@@ -16,12 +17,17 @@ use object_store::prefix::PrefixStore;
 use object_store::{ClientOptions, ObjectStore, RetryConfig};
 use zeroize::Zeroizing;
 
-use crate::https::{Https, trusting};
+use crate::tls::client::trusting;
 
 /// A part ends with the row or block that fills it, and those have at most 64 MiB.
 pub(super) const OBJECT_BYTES_MAX: usize = 128 << 20;
 /// A usual part at 256 kbit/s.
 const REQUEST_TIME: Duration = Duration::from_secs(150);
+const LIMITS: Limits = Limits {
+    timeout: REQUEST_TIME,
+    connect_timeout: Some(Duration::from_secs(10)),
+    response_bytes_max: OBJECT_BYTES_MAX,
+};
 
 /// A file of the Secret, without the blanks around it. It is read for each backup, so that new credentials need no restart.
 pub(super) fn secret(folder: &Path, name: &str) -> anyhow::Result<Zeroizing<String>> {
@@ -68,13 +74,13 @@ pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<
 
 /// In place of the library's own client, which would choose the provider of TLS for the whole workspace, and bounds no answer.
 #[derive(Clone, Debug)]
-struct Http(Https<HttpRequestBody>);
+struct Http(Client<HttpRequestBody>);
 
 impl Http {
     fn new(secrets: &Path) -> anyhow::Result<Self> {
         let pem = secrets.join(CA_FILE).exists().then(|| secret(secrets, CA_FILE));
         let tls = trusting(CA_FILE, &pem.transpose()?.unwrap_or_default())?;
-        Ok(Self(Https::new(tls, REQUEST_TIME, OBJECT_BYTES_MAX)))
+        Ok(Self(Client::new(tls, LIMITS)))
     }
 }
 
@@ -90,8 +96,9 @@ impl HttpService for Http {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let answer = self
             .0
-            .exchange(request)
+            .send(request)
             .await
+            .map_err(anyhow::Error::from)
             .map_err(|error| HttpError::new_boxed(HttpErrorKind::Request, error.root_cause().to_string().into()))?;
         Ok(answer.map(|body| HttpResponseBody::new(Full::new(body).map_err(|never| match never {}))))
     }

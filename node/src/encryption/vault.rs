@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use althing_client::http::{Client, Limits};
 use althing_types::encryption::{CA_FILE, TOKEN_FILE, VAULT_FILE};
 use anyhow::{Context, anyhow, bail};
 use base64::Engine as _;
@@ -14,10 +15,13 @@ use rustls::ClientConfig;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
-use crate::https::{Https, trusting};
+use crate::tls::client::trusting;
 
-const TIMEOUT: Duration = Duration::from_secs(5);
-const ANSWER_BYTES_MAX: usize = 64 << 10;
+const LIMITS: Limits = Limits {
+    timeout: Duration::from_secs(5),
+    connect_timeout: None,
+    response_bytes_max: 64 << 10,
+};
 /// Of Vault's own words in an error.
 const ERROR_CHARS_MAX: usize = 200;
 
@@ -116,13 +120,17 @@ impl Vault {
         let request = Request::post(format!("{}/v1/{path}", self.key.server))
             .header("x-vault-token", &self.token)
             .body(Full::new(Bytes::from(body.to_string())))?;
-        let https = Https::new(self.tls.clone(), TIMEOUT, ANSWER_BYTES_MAX);
+        let https = Client::new(self.tls.clone(), LIMITS);
         let run = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            let answer = runtime.block_on(https.exchange(request));
+            let answer = runtime.block_on(https.send(request));
             // Dropping it would wait for a name server.
             runtime.shutdown_background();
-            answer.map(|it| (it.status(), serde_json::from_slice(it.body()).unwrap_or_default()))
+            let answer = answer?;
+            anyhow::Ok((
+                answer.status(),
+                serde_json::from_slice(answer.body()).unwrap_or_default(),
+            ))
         };
         std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;

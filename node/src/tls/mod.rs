@@ -1,6 +1,7 @@
 //! Authentication of clients: TLS for the JSON-RPC and channel ports, and the admin token of a plain loopback port.
 
 pub(crate) mod channel;
+pub(crate) mod client;
 pub(crate) mod rpc;
 pub(crate) mod secp256k1;
 pub(crate) mod token_file;

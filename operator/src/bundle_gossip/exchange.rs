@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use althing_jsonrpc as jsonrpc;
 use althing_types::B256;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -129,7 +130,7 @@ impl<'a> Exchange<'a> {
 }
 
 fn request(known: &[&B256], given: &[&SignedBundle]) -> Value {
-    json!({"jsonrpc": "2.0", "id": 1, "method": "althing_exchangeBundles", "params": [known, given]})
+    jsonrpc::request("althing_exchangeBundles", json!([known, given]))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use alloy_primitives::{Bytes, LogData, U64};
 use althing_governance::logs::{Removals, removal_topics, removals};
 use althing_governance::{BlockTime, abi};
+use althing_jsonrpc::{self as jsonrpc, batch};
 use althing_types::genesis::Cryptography;
 use althing_types::rpc_code::DUPLICATE;
 use althing_types::{B256, HashFn, Recovery};
@@ -19,7 +20,7 @@ const LOG_BLOCKS: [u64; 2] = [10_000, althing_types::BLOCK_LIMIT_BLOCKS];
 
 /// Builds a batch request for the newest block header and the governance state.
 pub fn state_request() -> Value {
-    batch(&[
+    batch([
         // A whole block would make the size of the response depend on the load.
         ("eth_getHeaderByNumber", json!(["latest"])),
         (
@@ -77,7 +78,7 @@ pub fn removals_request(height: u64) -> Value {
             .iter()
             .filter_map(|blocks| Some(logs(height.checked_sub(*blocks)? + 1))),
     );
-    batch(&calls)
+    batch(calls)
 }
 
 /// Parses a response to [`removals_request`], using the longest block range that the node answered. Fails if it
@@ -94,7 +95,7 @@ pub fn parse_removals(response: &Value) -> Result<Removals, ResponseError> {
 /// Builds a request for the first transaction of block `height`, which is where a recovery from a lost quorum is
 /// recorded.
 pub fn recovery_request(height: u64) -> Value {
-    batch(&[(
+    batch([(
         "eth_getTransactionByBlockNumberAndIndex",
         json!([U64::from(height), "0x0"]),
     )])
@@ -119,11 +120,11 @@ fn hashes() -> [HashFn; 2] {
 
 /// Builds a batch request that submits `transactions` with `eth_sendRawTransaction`.
 pub fn send(transactions: &[SignedTransaction]) -> Value {
-    let calls: Vec<_> = transactions
-        .iter()
-        .map(|signed| ("eth_sendRawTransaction", json!([signed.raw])))
-        .collect();
-    batch(&calls)
+    batch(
+        transactions
+            .iter()
+            .map(|signed| ("eth_sendRawTransaction", [&signed.raw])),
+    )
 }
 
 /// Checks that a node accepted all `count` transactions submitted by [`send`], and otherwise returns the first error.
@@ -132,47 +133,26 @@ pub fn send(transactions: &[SignedTransaction]) -> Value {
 /// `randomid`, so it is already pending or in a block.
 pub fn parse_submission(response: &Value, count: usize) -> Result<(), ResponseError> {
     for id in 0..count {
-        let data = find_call(response, id).and_then(|call| call.pointer("/error/data"));
-        if data.is_none_or(|data| data != DUPLICATE) {
+        let error = jsonrpc::find(response, id).ok().and_then(jsonrpc::error);
+        if error.is_none_or(|error| error.data != DUPLICATE) {
             parse_result::<Value>(response, id)?;
         }
     }
     Ok(())
 }
 
-fn batch(calls: &[(&str, Value)]) -> Value {
-    let calls = calls.iter().enumerate();
-    let calls =
-        calls.map(|(id, (method, params))| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params}));
-    calls.collect()
-}
-
-/// Finds the response with this `id` in a JSON-RPC batch, whose responses may come in any order.
-fn find_call(response: &Value, id: usize) -> Option<&Value> {
-    response
-        .as_array()?
-        .iter()
-        .find(|call| call.get("id").is_some_and(|found| found == id))
-}
-
+/// Decodes the result of the request `id` of a batch.
 fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, ResponseError> {
-    let other = |found: &Value| ResponseError::Other {
-        found: found.to_string().chars().take(200).collect(),
-    };
-    let one = find_call(response, id).ok_or_else(|| other(response))?;
-    match (one.get("result"), one.get("error")) {
-        (_, Some(error)) if !error.is_null() => Err(ResponseError::Refused {
-            message: error
-                .get("message")
-                .and_then(Value::as_str)
-                .unwrap_or("no reason")
-                .chars()
-                .take(1000)
-                .collect(),
-        }),
-        (Some(result), _) => serde_json::from_value(result.clone()).map_err(|_| other(result)),
-        (None, _) => Err(other(one)),
-    }
+    let result = jsonrpc::find(response, id).and_then(jsonrpc::result);
+    result.map_err(|error| match error {
+        jsonrpc::Error::Refused(error) => ResponseError::Refused {
+            message: error.message.chars().take(1000).collect(),
+        },
+        jsonrpc::Error::Malformed { found } => ResponseError::Other { found },
+        jsonrpc::Error::Missing | jsonrpc::Error::Duplicate => ResponseError::Other {
+            found: jsonrpc::quote(response),
+        },
+    })
 }
 
 #[cfg(test)]

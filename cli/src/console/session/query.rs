@@ -1,5 +1,6 @@
 //! JSON-RPC queries, with a fallback to the next node.
 
+use althing_client::jsonrpc;
 use althing_types::rpc_code::{GROUP_MISSING, NOT_IN_GROUP, NOT_READY};
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
@@ -13,8 +14,6 @@ use crate::console::table::{ResultFormat, RpcQuery};
 
 /// FISCO's codes for a node that does not serve the group (FISCO BCOS 2.x, JSON-RPC).
 pub(super) const TRY_NEXT_NODE: [i64; 3] = [GROUP_MISSING as i64, NOT_IN_GROUP as i64, NOT_READY as i64];
-/// The part of an unexpected response that an error quotes.
-const QUOTED_CHARS_MAX: usize = 200;
 
 impl<P: ConsoleBackend> Session<P> {
     pub(super) async fn query(&self, request: RpcQuery, arguments: &[Argument]) -> Result<Answer, Refusal> {
@@ -79,28 +78,26 @@ impl<P: ConsoleBackend> Session<P> {
         params: Value,
         access: Access,
     ) -> Result<Value, Refusal> {
-        let request = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+        let request = jsonrpc::request(method, params);
         let asked = self.backend.request(node, path, &request, access).await;
-        let mut answer = asked.with_context(|| format!("ask Node {} ({}) for {method}", node.name, node.end_point))?;
-        if let Some(error) = answer.get("error").filter(|error| !error.is_null()) {
-            let message = error.get("message").and_then(Value::as_str).unwrap_or("no reason");
-            let message = format!("Node {}: {message}", node.name);
-            let code = error.get("code").and_then(Value::as_i64).unwrap_or_default();
-            return Err(if is_missing_history(error) {
+        let answer = asked.with_context(|| format!("ask Node {} ({}) for {method}", node.name, node.end_point))?;
+        jsonrpc::result(&answer).map_err(|error| {
+            let jsonrpc::Error::Refused(error) = error else {
+                return unexpected_response(method, &answer).into();
+            };
+            let code = error.code;
+            let message = format!("Node {}: {error}", node.name);
+            if is_missing_history(&error) {
                 Refusal::MissingHistory { code, message }
             } else {
                 Refusal::Node { code, message }
-            });
-        }
-        match answer.get_mut("result") {
-            Some(result) => Ok(result.take()),
-            None => Err(unexpected_response(method, &answer).into()),
-        }
+            }
+        })
     }
 }
 
 fn unexpected_response(method: &str, answer: &Value) -> anyhow::Error {
-    let found: String = answer.to_string().chars().take(QUOTED_CHARS_MAX).collect();
+    let found = jsonrpc::quote(answer);
     anyhow!("{method} was answered with {found}, which is not a valid response")
 }
 

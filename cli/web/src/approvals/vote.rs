@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use althing_client::jsonrpc;
 use althing_crds::v1alpha1::Approval as Policy;
 use althing_governance::ChangeId;
 use althing_operator::governance::Entry;
@@ -170,7 +171,7 @@ struct Receipt {
 
 /// Waits without an end. The vote is sent, so a node that fails to answer is no reason to report a failure.
 async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -> Receipt {
-    let request = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_getTransactionReceipt", "params": [hash]});
+    let request = jsonrpc::request("eth_getTransactionReceipt", json!([hash]));
     loop {
         let answer = backend
             .read(&cx.scene, open.group.id, &request)

@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::fmt;
 
 use althing_cli::console::is_missing_history;
+use althing_client::jsonrpc;
 use althing_types::rpc_code::METHOD_NOT_FOUND;
-use anyhow::{Context, bail};
+use anyhow::ensure;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// A method with its parameters.
 pub(super) type Request = (&'static str, Value);
@@ -44,21 +45,23 @@ impl Answers {
             .enumerate()
             .filter(|(_, (_, response))| !response.as_ref().is_some_and(is_final));
         let batch: Vec<_> = open
-            .map(|(id, ((method, params), _))| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params}))
+            .map(|(id, ((method, params), _))| jsonrpc::request_with_id(id, method, params))
             .collect();
         (!batch.is_empty()).then_some(Value::Array(batch))
     }
 
     /// Records a node's response to [`Self::open_requests`]. Fails if the node has refused the whole batch.
     pub(super) fn accept(&mut self, responses: Value) -> anyhow::Result<()> {
-        let Value::Array(responses) = responses else {
-            bail!("the node refuses: {}", responses["error"]["message"]);
-        };
-        for response in responses {
-            if let Some((_, best)) = response["id"].as_u64().and_then(|id| self.0.get_mut(id as usize))
-                && (best.is_none() || is_final(&response))
+        ensure!(
+            responses.is_array(),
+            "the node refuses: {}",
+            responses["error"]["message"]
+        );
+        for (id, (_, best)) in self.0.iter_mut().enumerate() {
+            if let Ok(response) = jsonrpc::find(&responses, id)
+                && (best.is_none() || is_final(response))
             {
-                *best = Some(response);
+                *best = Some(response.clone());
             }
         }
         Ok(())
@@ -67,22 +70,23 @@ impl Answers {
     /// Removes and decodes the next answer. A node's error becomes its message, or a [`MissingHistory`].
     pub(super) fn take<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
         let response = self.0.pop_front().and_then(|(_, response)| response);
-        let response = response.context("the node left out an answer")?;
-        match response["error"]["message"].as_str() {
-            Some(why) if is_missing_history(&response["error"]) => Err(MissingHistory(why.to_owned()).into()),
-            Some(why) => bail!("{why}"),
-            None => T::deserialize(&response["result"]).context("read the node's answer"),
-        }
+        jsonrpc::result(&response.ok_or(jsonrpc::Error::Missing)?).map_err(|error| match error {
+            jsonrpc::Error::Refused(error) if is_missing_history(&error) => MissingHistory(error.message).into(),
+            other => other.into(),
+        })
     }
 }
 
 /// Returns whether there is no point in asking another node.
 fn is_final(response: &Value) -> bool {
-    !is_missing_history(&response["error"]) && response["error"]["code"] != METHOD_NOT_FOUND
+    jsonrpc::error(response)
+        .is_none_or(|error| !is_missing_history(&error) && error.code != i64::from(METHOD_NOT_FOUND))
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn error(id: u64, code: i64, data: Option<&str>) -> Value {

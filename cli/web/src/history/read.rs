@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_sol_types::SolEvent;
+use althing_client::jsonrpc;
 use althing_governance::{ChangeId, ChangeRequest, abi, logs};
 use althing_types::B256;
 use althing_types::rpc_code::{LIMIT_EXCEEDED, PRUNED};
@@ -30,18 +31,11 @@ pub(super) struct Excerpt {
     pub(super) next: Option<Position>,
 }
 
-fn call(id: usize, method: &str, parameter: Value) -> Value {
-    json!({"jsonrpc": "2.0", "id": id, "method": method, "params": [parameter]})
-}
-
 fn search(from: u64, to: u64, topics: Value) -> Value {
     let from = format!("{from:#x}");
     let to = format!("{to:#x}");
-    call(
-        0,
-        "eth_getLogs",
-        json!({"address": abi::ADDRESS, "fromBlock": from, "toBlock": to, "topics": topics}),
-    )
+    let filter = json!({"address": abi::ADDRESS, "fromBlock": from, "toBlock": to, "topics": topics});
+    jsonrpc::request("eth_getLogs", [filter])
 }
 
 /// The events before a position. `ask` posts a request or a batch to a member of the group.
@@ -122,20 +116,10 @@ where
     if votes.is_empty() {
         return BTreeMap::new();
     }
-    let calls = votes
-        .values()
-        .enumerate()
-        .map(|(id, hash)| call(id, "eth_getTransactionByHash", json!(hash)));
-    let batch = Value::from_iter(calls);
+    let batch = jsonrpc::batch(votes.values().map(|hash| ("eth_getTransactionByHash", [hash])));
     let answers = ask(batch).await.unwrap_or_default();
-    let ids: Vec<_> = votes.into_keys().collect();
-    let request = |answer: &Value| {
-        Some((
-            *ids.get(usize::try_from(answer["id"].as_u64()?).ok()?)?,
-            request_of(&answer["result"])?,
-        ))
-    };
-    answers.as_array().into_iter().flatten().filter_map(request).collect()
+    let request = |(id, change)| Some((change, request_of(&jsonrpc::find(&answers, id).ok()?["result"])?));
+    votes.into_keys().enumerate().filter_map(request).collect()
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use althing_client::tls::{self, ClientCertificate};
 use althing_ledger::storage::StoreError;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -140,7 +141,6 @@ fn config(files: &Files) -> Result<Config, StoreError> {
     Ok(config)
 }
 
-#[expect(deprecated, reason = "ring stays the provider of our connections")]
 fn tls(files: &Files, mode: SslMode) -> Result<ClientConfig, StoreError> {
     let unusable =
         |path: &Path, expected: &str| StoreError::Refused(format!("{} must hold {expected}, as PEM", path.display()));
@@ -153,16 +153,12 @@ fn tls(files: &Files, mode: SslMode) -> Result<ClientConfig, StoreError> {
     if let Some(path) = files.roots().filter(|_| mode != SslMode::Disable) {
         roots.add_parsable_certificates(certificates(&path)?);
     }
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| StoreError::Refused(error.to_string()))?
-        .with_root_certificates(roots);
     let Some(path) = files.client() else {
-        return Ok(builder.with_no_client_auth());
+        return tls::config(roots, None).map_err(|error| StoreError::Refused(error.to_string()));
     };
     let key = althing_key_files::key_pem(&std::fs::read(&path).unwrap_or_default(), None).ok();
     let key = key.and_then(|pem| PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok());
     let chain = certificates(&path)?;
-    key.and_then(|key| builder.with_client_auth_cert(chain, key).ok())
+    key.and_then(|key| tls::config(roots, Some(ClientCertificate { chain, key })).ok())
         .ok_or_else(|| unusable(&path, "a certificate and its private key"))
 }

@@ -5,16 +5,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use althing_bridge_types::{PORT, STATUS_BYTES_MAX, STATUS_PATH, Status};
+use althing_client::http::Connection;
 use althing_operator::name::AgentName;
 use althing_operator::plan::agent::AgentReport;
 use futures::{StreamExt, stream};
-use http_body_util::Full;
-use hyper::body::Bytes;
-use hyper::{Request, header};
 use tokio::net::TcpStream;
 use tracing::debug;
 
-use super::client::{RequestError, exchange};
+use super::client::{RequestError, parse};
 use crate::json;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -56,13 +54,8 @@ pub async fn ask_agents(agents: BTreeMap<AgentName, IpAddr>, before: &AgentAnswe
 }
 
 async fn ask(address: SocketAddr) -> Result<AgentReport, RequestError> {
-    let answer = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
-    let request = Request::get(STATUS_PATH)
-        .header(header::HOST, "localhost")
-        .header(header::CONNECTION, "close");
-    let request = request.body(Full::new(Bytes::new())).map_err(|error| answer(&error))?;
-    let bytes = exchange(TcpStream::connect(address).await?, request, STATUS_BYTES_MAX).await?;
-    let text = str::from_utf8(&bytes).map_err(|error| answer(&error))?;
-    let status: Status = json::parse(text, json::COST_MAX / 2).map_err(RequestError::Answer)?;
+    let mut connection = Connection::over(TcpStream::connect(address).await?, "localhost", ()).await?;
+    let body = connection.send(STATUS_PATH, None, STATUS_BYTES_MAX).await?;
+    let status: Status = parse(&body, json::COST_MAX / 2)?;
     Ok((&status).into())
 }

@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use alloy_primitives::{B256, keccak256};
+use althing_client::http::{self, Connection};
+use althing_client::jsonrpc;
+use althing_client::tls::{self, ClientCertificate, TlsStream};
 use althing_governance::logs::Removals;
 use althing_operator::governance::{ChainView, ResponseError, rpc};
 use althing_operator::name::AgencyName;
@@ -14,21 +17,15 @@ use althing_operator::plan::Identity;
 use althing_operator::transaction::SignedTransaction;
 use althing_types::GroupId;
 use althing_types::status::NodeStatus;
-use http_body_util::Full;
-use hyper::body::Bytes;
-use hyper::client::conn::http1;
-use hyper::{Request, header};
-use hyper_util::rt::TokioIo;
-use rustls::client::{Resumption, WantsClientCert};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, ConfigBuilder, RootCertStore};
+use rustls::client::Resumption;
+use rustls::pki_types::pem::{self, PemObject};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 
 use super::limits::{self, GroupCounts};
 use crate::apply::{WriteError, Writer};
@@ -54,7 +51,10 @@ pub enum RequestError {
     Transport(#[from] std::io::Error),
     /// The connection broke.
     #[error("{0}")]
-    Http(#[from] hyper::Error),
+    Http(#[source] http::Error),
+    /// The certificates or the key cannot be used for TLS.
+    #[error(transparent)]
+    Credentials(#[from] CredentialsError),
     #[error("no answer within {} s", TIMEOUT.as_secs())]
     TimedOut,
     #[error("the answer would take more than {} KiB of memory", limit >> 10)]
@@ -65,6 +65,30 @@ pub enum RequestError {
     /// It answered something else about a chain.
     #[error(transparent)]
     Chain(#[from] ResponseError),
+}
+
+impl From<http::Error> for RequestError {
+    fn from(error: http::Error) -> Self {
+        match error {
+            http::Error::TooLarge { limit } => Self::TooLarge { limit },
+            other => Self::Http(other),
+        }
+    }
+}
+
+/// The reason why no TLS configuration can be built from an agency's certificates and key.
+#[derive(Debug, thiserror::Error)]
+pub enum CredentialsError {
+    #[error("its chain and the trusted certificates exceed {} KiB", CERTIFICATES_BYTES_MAX >> 10)]
+    TooLarge,
+    #[error("its key is not valid PEM")]
+    Key,
+    #[error("invalid root certificate for clients: {0}")]
+    Root(rustls::Error),
+    #[error(transparent)]
+    Pem(#[from] pem::Error),
+    #[error(transparent)]
+    Tls(#[from] rustls::Error),
 }
 
 /// The credentials of all agencies of all namespaces.
@@ -107,7 +131,7 @@ pub async fn fetch_report(
     address: &RpcAddress,
     groups: &GroupCounts,
 ) -> Result<NodeStatus, RequestError> {
-    let payload = json!({ "jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": [] });
+    let payload = jsonrpc::request("althing_status", json!([]));
     let response: StatusResponse = post(tls, address, "/", &payload).await?;
     match (response.result, response.error) {
         (Some(report), _) => limits::limit_report(report, groups, address.response_bytes_max),
@@ -184,7 +208,16 @@ async fn round_trip<T: DeserializeOwned>(
     payload: &Value,
 ) -> Result<T, RequestError> {
     let tcp = TcpStream::connect(SocketAddr::new(address.ip, address.port)).await?;
-    post_over_tls(tcp, tls, &address.host, path, payload, address.response_bytes_max).await
+    let stream = tls::connect(tcp, tls, &address.host).await?;
+    let mut connection = Connection::over(stream, &address.host, ()).await?;
+    let limit = address.response_bytes_max;
+    parse(&connection.send(path, Some(payload), limit).await?, limit)
+}
+
+/// Parses a JSON response into a value that takes at most `limit` bytes of memory.
+pub(super) fn parse<T: DeserializeOwned>(body: &[u8], limit: usize) -> Result<T, RequestError> {
+    let text = str::from_utf8(body).map_err(|error| RequestError::Answer(error.to_string()))?;
+    json::parse(text, limit).map_err(RequestError::Answer)
 }
 
 /// The credentials of an agency's administrators.
@@ -202,63 +235,15 @@ pub async fn tls_over<S>(
     trust: &str,
     admin: Option<&AdminCredentials>,
     host: &str,
-) -> Result<tokio_rustls::client::TlsStream<S>, RequestError>
+) -> Result<TlsStream<S>, RequestError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    let tls = match admin {
-        None => tls_builder(trust).map(|builder| builder.with_no_client_auth()),
-        Some(admin) => tls(&admin.chain, &admin.key.to_pem(), trust),
+    let config = match admin {
+        None => anonymous_config(trust)?,
+        Some(admin) => admin_config(&admin.chain, &admin.key.to_pem(), trust)?,
     };
-    let connector = TlsConnector::from(Arc::new(tls.map_err(RequestError::Answer)?));
-    let name = ServerName::try_from(host.to_owned()).map_err(|error| RequestError::Answer(error.to_string()))?;
-    Ok(connector.connect(name, stream).await?)
-}
-
-async fn post_over_tls<S, T>(
-    stream: S,
-    tls: Arc<ClientConfig>,
-    host: &str,
-    path: &str,
-    payload: &Value,
-    limit: usize,
-) -> Result<T, RequestError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-    T: DeserializeOwned,
-{
-    let answer = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
-    let name = ServerName::try_from(host.to_owned()).map_err(|error| answer(&error))?;
-    let stream = TlsConnector::from(tls).connect(name, stream).await?;
-    let request = Request::post(path)
-        .header(header::HOST, host)
-        .header(header::CONTENT_TYPE, "application/json")
-        .header(header::CONNECTION, "close")
-        .body(Full::new(Bytes::from(payload.to_string())))
-        .map_err(|error| answer(&error))?;
-    let bytes = exchange(stream, request, limit).await?;
-    json::parse(str::from_utf8(&bytes).map_err(|error| answer(&error))?, limit).map_err(RequestError::Answer)
-}
-
-/// Sends one request, and returns a body of at most `limit` bytes.
-pub(super) async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: Request<Full<Bytes>>,
-    limit: usize,
-) -> Result<Vec<u8>, RequestError> {
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    let round_trip = async {
-        let response = sender.send_request(request).await?;
-        limits::read_body(response.into_body(), limit).await
-    };
-    // hyper makes progress only while the connection future is polled.
-    tokio::pin!(connection);
-    tokio::pin!(round_trip);
-    tokio::select! {
-        bytes = &mut round_trip => bytes,
-        // The node may close abruptly after its response; that error counts only if the response is incomplete.
-        ended = &mut connection => round_trip.await.map_err(|error| ended.err().map_or(error, RequestError::from)),
-    }
+    Ok(tls::connect(stream, Arc::new(config), host).await?)
 }
 
 impl TlsConfigCache {
@@ -297,7 +282,8 @@ impl TlsConfigCache {
         let secret = writer.secret(namespace, &names::key_secret(&identity)).await?;
         let secret = secret.ok_or_else(|| no_certificate("its key is missing".to_owned()))?;
         let private = crate::secrets::private_key(&identity, &secret).map_err(no_certificate)?;
-        let tls = Arc::new(tls(chain, &private.to_pem(), trust).map_err(no_certificate)?);
+        let config = admin_config(chain, &private.to_pem(), trust);
+        let tls = Arc::new(config.map_err(|error| no_certificate(error.to_string()))?);
         let made = CachedTlsConfig {
             input_digests,
             tls: Arc::clone(&tls),
@@ -324,40 +310,29 @@ impl TlsConfigCache {
     }
 }
 
-fn tls(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, String> {
+fn admin_config(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, CredentialsError> {
     if chain.len() + trust.len() > CERTIFICATES_BYTES_MAX {
-        return Err(format!(
-            "its chain and the trusted certificates exceed {} KiB",
-            CERTIFICATES_BYTES_MAX >> 10
-        ));
+        return Err(CredentialsError::TooLarge);
     }
-    let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| "its key is not valid PEM".to_owned())?;
-    let mut tls = tls_builder(trust)?
-        .with_client_auth_cert(certificates(chain)?, key)
-        .map_err(|error| error.to_string())?;
+    let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| CredentialsError::Key)?;
+    let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<_, _>>()?;
+    let mut config = tls::config(roots(trust)?, Some(ClientCertificate { chain, key }))?;
     // The server chooses the size of its tickets, and no budget would cover them.
-    tls.resumption = Resumption::disabled();
-    Ok(tls)
+    config.resumption = Resumption::disabled();
+    Ok(config)
 }
 
-/// Accepts as a node any server with a certificate under one of these roots.
-#[expect(deprecated, reason = "ring stays the provider of our connections")]
-fn tls_builder(trust: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
+fn anonymous_config(trust: &str) -> Result<ClientConfig, CredentialsError> {
+    Ok(tls::config(roots(trust)?, None)?)
+}
+
+/// Parses root certificates from PEM. Any server with a certificate under one of them is accepted as a node.
+fn roots(trust: &str) -> Result<RootCertStore, CredentialsError> {
     let mut roots = RootCertStore::empty();
-    for root in certificates(trust)? {
-        roots
-            .add(root)
-            .map_err(|error| format!("invalid root certificate for clients: {error}"))?;
+    for root in CertificateDer::pem_slice_iter(trust.as_bytes()) {
+        roots.add(root?).map_err(CredentialsError::Root)?;
     }
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| error.to_string())?;
-    Ok(builder.with_root_certificates(roots))
-}
-
-fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
-    let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
-    read.map_err(|error| error.to_string())
+    Ok(roots)
 }
 
 #[cfg(test)]
@@ -371,7 +346,7 @@ mod tests {
             .map(|(of, name)| (of.to_owned(), AgencyName::new(name).unwrap()));
         let config = CachedTlsConfig {
             input_digests: [B256::ZERO; 2],
-            tls: Arc::new(tls_builder("").unwrap().with_no_client_auth()),
+            tls: Arc::new(anonymous_config("").unwrap()),
         };
         cache
             .cached
@@ -388,8 +363,9 @@ mod tests {
     #[test]
     fn credentials_are_refused_when_their_roots_are_padded() {
         assert!(
-            tls("", "", &"x".repeat(1 << 20))
+            admin_config("", "", &"x".repeat(1 << 20))
                 .unwrap_err()
+                .to_string()
                 .contains("exceed 128 KiB")
         );
     }

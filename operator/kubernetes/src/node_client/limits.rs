@@ -1,12 +1,9 @@
 //! Limits the memory that a response takes, while it is read and once it is planned with. A tenant can answer in the place of its nodes.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 
 use althing_types::GroupId;
 use althing_types::status::{GroupStatus, NodeStatus};
-use http_body_util::BodyExt;
-use hyper::body::{Body, Bytes};
 
 use super::RequestError;
 use crate::events::truncate;
@@ -21,21 +18,6 @@ pub type GroupCounts = BTreeMap<GroupId, usize>;
 
 pub(super) fn check(bytes: usize, limit: usize) -> Result<(), RequestError> {
     (bytes <= limit).then_some(()).ok_or(RequestError::TooLarge { limit })
-}
-
-/// Copies each frame, because a frame of one byte keeps hyper's whole read buffer alive.
-pub(super) async fn read_body(
-    body: impl Body<Data = Bytes, Error = hyper::Error>,
-    limit: usize,
-) -> Result<Vec<u8>, RequestError> {
-    let mut body = pin!(body);
-    let mut bytes = Vec::new();
-    while let Some(frame) = body.frame().await {
-        let data = frame?.into_data().unwrap_or_default();
-        check(bytes.len() + data.len(), limit)?;
-        bytes.extend_from_slice(&data);
-    }
-    Ok(bytes)
 }
 
 /// Truncates the texts, and counts a group's report once for each Group with its id: the plan has a copy for each.
@@ -88,23 +70,9 @@ pub(super) fn limit_report(
 
 #[cfg(test)]
 mod tests {
-    use http_body_util::StreamBody;
-    use hyper::body::Frame;
     use serde_json::json;
 
     use super::*;
-
-    #[tokio::test]
-    async fn read_buffer_is_released_when_a_frame_was_read() {
-        let buffer = Bytes::from(vec![7; 8192]);
-        let frame = |_| {
-            assert!(buffer.is_unique());
-            Ok(Frame::data(buffer.slice(..1)))
-        };
-        let body = || StreamBody::new(futures::stream::iter((0..3).map(frame)));
-        assert_eq!(read_body(body(), 3).await.unwrap(), [7; 3]);
-        assert!(read_body(body(), 2).await.is_err());
-    }
 
     #[test]
     fn report_is_refused_when_many_groups_would_copy_it() {

@@ -10,8 +10,8 @@ mod reports;
 
 pub use agents::{AgentAnswer, AgentAnswers, ask_agents};
 pub use client::{
-    AdminCredentials, RequestError, RpcAddress, TlsConfigCache, exchange_bundles, fetch_chain, fetch_removals,
-    fetch_report, send, tls_over,
+    AdminCredentials, CredentialsError, RequestError, RpcAddress, TlsConfigCache, exchange_bundles, fetch_chain,
+    fetch_removals, fetch_report, send, tls_over,
 };
 pub use limits::GroupCounts;
 pub use reports::{PollRate, PollResult, ReportCache};

@@ -1,0 +1,53 @@
+//! Client TLS for ordinary servers. Connections between nodes have their own verifier, in `althing-network`.
+
+use std::io;
+use std::sync::Arc;
+
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::{ClientConfig, RootCertStore};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio_rustls::TlsConnector;
+pub use tokio_rustls::client::TlsStream;
+
+/// The credentials with which a client authenticates itself.
+#[derive(Debug)]
+pub struct ClientCertificate {
+    /// The client's certificate, followed by those of its issuers.
+    pub chain: Vec<CertificateDer<'static>>,
+    pub key: PrivateKeyDer<'static>,
+}
+
+/// Builds a configuration that trusts servers certified by `roots`, and presents `certificate` if a server asks for one.
+///
+/// # Errors
+///
+/// Fails if the client's key is unusable or does not match its certificate.
+#[expect(deprecated, reason = "ring stays the provider of our connections")]
+pub fn config(
+    roots: impl Into<Arc<RootCertStore>>,
+    certificate: Option<ClientCertificate>,
+) -> Result<ClientConfig, rustls::Error> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots);
+    match certificate {
+        Some(ClientCertificate { chain, key }) => builder.with_client_auth_cert(chain, key),
+        None => Ok(builder.with_no_client_auth()),
+    }
+}
+
+/// Reads the operating system's root certificates from disk, and skips those that cannot be parsed.
+pub fn system_roots() -> RootCertStore {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    roots
+}
+
+/// Performs the TLS handshake over an open stream, without a timeout. The server's certificate must name `host`.
+pub async fn connect<S>(stream: S, config: Arc<ClientConfig>, host: &str) -> io::Result<TlsStream<S>>
+where
+    S: AsyncRead + AsyncWrite + Unpin,
+{
+    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+    TlsConnector::from(config).connect(name, stream).await
+}
