@@ -27,7 +27,7 @@ def unused(definition, users):
 
 
 def main():
-    sources = [path for folder in ("src", "replica/src", "ledger/src/storage", "ledger/src/copy") for path in (ROOT / "node" / folder).rglob("*.rs")]
+    sources = [path for folder in ("src", "replica/src", "ledger/src/storage", "ledger/src/store") for path in (ROOT / "node" / folder).rglob("*.rs")]
     node = "".join(code(path) for path in sources if not path.stem.endswith(("tests", "testing")))
     faults = []
     for name in ("node", "group"):
