@@ -19,7 +19,6 @@ use crate::clients::ListenerFiles;
 use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RevocationList};
 use crate::controller::group::GroupFacts;
-use crate::controller::node::store::connection_folder;
 use crate::controller::node::{NodeFacts, OwnNode, group_config};
 use crate::controller::{Hold, Outcome};
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
@@ -128,12 +127,7 @@ pub fn node_files(
     files.sort_by(|one, other| one.at.cmp(&other.at));
     let mut decided = non_default_lines(&config_text(&without_lists)?, &config_text(&NodeConfig::default())?);
     // A pod mounts Secrets by name and folder. Their contents reach it without a restart.
-    if let Some(connection) = &own.spec.storage.connection {
-        let folder = connection_folder(&own.spec.storage, own.endpoint.container.is_some());
-        let authority = connection.ca_secret_name.as_deref().unwrap_or_default();
-        decided.push_str(&format!("{folder} {} {authority}\n", connection.secret_name));
-    }
-    for secret in &own.spec.secrets {
+    for secret in &own.secrets {
         decided.push_str(&format!("{} {}\n", secret.folder, secret.name));
     }
     Ok(NodeFiles {

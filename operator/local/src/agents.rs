@@ -8,16 +8,15 @@ use std::time::Instant;
 use althing_bridge_types::{CONFIG_FILE, PROGRAM, STATUS_BYTES_MAX, STATUS_PATH, Status};
 use althing_types::config::ADMIN_TOKEN_FILE;
 use serde::{Deserialize, Serialize};
-use zeroize::Zeroizing;
 
 use super::durable::{self, Mode};
 use super::process::{ProcessId, health, pid, port, start, stop};
 use super::supervise::{Children, POLL_INTERVAL, Supervisor};
-use super::{LocalError, apply};
+use super::{LocalError, apply, given};
 use althing_operator::manifest::Manifests;
-use althing_operator::name::{AgentName, BridgeName, Namespace};
-use althing_operator::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
-use althing_operator::plan::{Identity, NamespacePlan, PodProblem, PodProblemKind};
+use althing_operator::name::{AgentName, Namespace};
+use althing_operator::plan::agent::{Agent, KEY_FILE, ObservedAgent, token_file};
+use althing_operator::plan::{GivenSecret, Identity, NamespacePlan, PodProblem, PodProblemKind};
 
 const RECORD_FILE: &str = "process.json";
 const OUTPUT_FILE: &str = "log/output.log";
@@ -43,31 +42,6 @@ struct Record {
     failure: Option<String>,
     /// The SHA-256 of the program that was started.
     program: Option<String>,
-}
-
-fn urls<'a>(all: &'a Manifests, namespace: &Namespace, name: &str) -> Result<&'a [u8], String> {
-    let secret = all.secrets.get(&(namespace.clone(), name.to_owned())).ok_or_else(|| {
-        format!("Secret {name} of namespace {namespace} is not among the manifests; add it, with {URLS_FILE} in its stringData")
-    })?;
-    secret
-        .get(URLS_FILE)
-        .ok_or_else(|| format!("Secret {name} has no key {URLS_FILE}"))
-}
-
-/// The Secrets that Bridges name and the manifests do not hold.
-pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> BTreeMap<(BridgeName, String), String> {
-    let mut faults = BTreeMap::new();
-    for (name, bridge) in all.namespaces.get(namespace).into_iter().flat_map(|it| &it.bridges) {
-        let own = bridge.spec.signers.iter().flat_map(|it| &it.endpoints_secret_name);
-        for secret in own.chain(&bridge.spec.foreign.endpoints_secret_name) {
-            faults.extend(
-                urls(all, namespace, secret)
-                    .err()
-                    .map(|why| ((name.clone(), secret.clone()), why)),
-            );
-        }
-    }
-    faults
 }
 
 impl Supervisor {
@@ -185,28 +159,15 @@ impl Supervisor {
     ) -> Result<bool, LocalError> {
         let key = apply::private_key(&self.layout, namespace, &Identity::Agent(name.clone()))?;
         let config = agent.config.render();
-        let mut files = vec![(KEY_FILE, key.as_slice()), (CONFIG_FILE, config.as_bytes())];
-        // An earlier spec may be in force, whose Secret is gone: the agent then keeps its file.
-        let secret = agent
-            .endpoints_secret
-            .as_ref()
-            .and_then(|it| urls(all, namespace, it).ok());
-        files.extend(secret.map(|bytes| (URLS_FILE, bytes)));
-        let mut has_changed = false;
-        for (file, wanted) in files {
-            let path = self.layout.agent(namespace, name).join(file);
-            if durable::read(&path)?
-                .map(Zeroizing::new)
-                .is_none_or(|found| *found != wanted)
-            {
-                durable::replace(&path, wanted, Mode::Private)?;
-                has_changed = true;
-            }
-        }
+        let folder = self.layout.agent(namespace, name);
+        let endpoints = agent.endpoints_secret.as_deref().map(GivenSecret::endpoints);
+        let mut has_changed = given::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
+        has_changed |= given::update_private_file(&folder.join(CONFIG_FILE), Some(config.as_bytes()))?;
+        has_changed |= given::write_files(&folder, all, namespace, endpoints.as_slice())?;
         // Links, because a node makes a new token at each start.
         for node in &agent.nodes {
             let token = self.layout.data(namespace, node).join(ADMIN_TOKEN_FILE);
-            durable::link(&self.layout.agent(namespace, name).join(token_file(node)), &token)?;
+            durable::link(&folder.join(token_file(node)), &token)?;
         }
         Ok(has_changed)
     }

@@ -1,70 +1,208 @@
-//! The Secrets that people give a node: those among the manifests become private files in its folder.
+//! Checks the Secrets that Nodes and Bridges name, and writes their keys as private files. The Secrets must be among the manifests.
 
-use std::collections::BTreeMap;
+use std::path::Path;
 
+use althing_operator::manifest::Manifests;
+use althing_operator::name::Namespace;
+use althing_operator::plan::{GivenSecret, NamespacePlan, SecretFaults};
+use althing_operator::status::ObjectRef;
 use zeroize::Zeroizing;
 
 use super::durable::{self, Mode};
 use super::{Layout, LocalError};
-use althing_operator::controller::node::secrets::{FOLDERS, GivenSecret, given_secrets};
-use althing_operator::manifest::Manifests;
-use althing_operator::name::{Namespace, NodeName};
-use althing_operator::plan::NamespacePlan;
 
-pub(super) type Faults = BTreeMap<(NodeName, GivenSecret), String>;
-
-/// The Secrets that Nodes name and the manifests do not hold.
-pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> Faults {
-    let mut faults = Faults::new();
-    for (node, object) in all.namespaces.get(namespace).into_iter().flat_map(|it| &it.nodes) {
-        for secret in given_secrets(&object.spec) {
-            let name = &secret.name;
-            let keys = secret.files.join(", ");
-            let fault = match all.secrets.get(&(namespace.clone(), name.clone())) {
-                None => format!("Secret {name} of namespace {namespace} is not among the manifests; add it"),
-                Some(found) if secret.files.iter().any(|key| found.get(key).is_some()) => continue,
-                Some(_) => format!("Secret {name} has none of the keys {keys}"),
-            };
-            faults.insert((node.clone(), secret), fault);
-        }
-    }
-    faults
+/// Finds the named Secrets that are missing from the manifests or lack a necessary key.
+pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
+    let Some(manifests) = all.namespaces.get(namespace) else {
+        return SecretFaults::new();
+    };
+    let of_nodes = manifests.nodes.iter().flat_map(|(name, node)| {
+        let secrets = GivenSecret::of_node(&node.spec, false).into_iter();
+        secrets.map(|secret| (ObjectRef::Node(name.clone()), secret))
+    });
+    let of_bridges = manifests.bridges.iter().flat_map(|(name, bridge)| {
+        let of_signers = bridge.spec.signers.iter().flat_map(|it| &it.endpoints_secret_name);
+        let secrets = of_signers.chain(&bridge.spec.foreign.endpoints_secret_name);
+        secrets.map(|secret| (ObjectRef::Bridge(name.clone()), GivenSecret::endpoints(secret)))
+    });
+    of_nodes
+        .chain(of_bridges)
+        .filter_map(|(user, secret)| fault(all, namespace, &secret).map(|fault| ((user, secret), fault)))
+        .collect()
 }
 
-/// Brings the files up to date, and removes those of a Secret that a node no longer names.
+/// Explains why a Secret cannot be used, or returns `None` if it can.
+fn fault(all: &Manifests, namespace: &Namespace, secret: &GivenSecret) -> Option<String> {
+    let name = &secret.name;
+    let Some(found) = all.secrets.get(&(namespace.clone(), name.clone())) else {
+        let hint = secret.required_key.map(|key| format!(", with {key} in its stringData"));
+        return Some(format!(
+            "Secret {name} of namespace {namespace} is not among the manifests; add it{}",
+            hint.unwrap_or_default()
+        ));
+    };
+    match secret.required_key {
+        Some(key) => found
+            .get(key)
+            .is_none()
+            .then(|| format!("Secret {name} has no key {key}")),
+        None if secret.files.iter().any(|key| found.get(key).is_some()) => None,
+        None => Some(format!(
+            "Secret {name} has none of the keys {}",
+            secret.files.join(", ")
+        )),
+    }
+}
+
+/// Updates the files of every node's Secrets, and removes the files of Secrets that a node no longer names.
 pub(super) fn write(layout: &Layout, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
     for process in &plan.desired.processes {
         let home = layout.node(&plan.namespace, &process.node);
-        let secrets = plan.desired.secrets.get(&process.node).map_or(&[][..], Vec::as_slice);
-        for folder in FOLDERS
-            .iter()
-            .filter(|folder| secrets.iter().all(|it| it.folder != **folder))
-        {
-            let files = home.join(folder).read_dir().into_iter().flatten().flatten();
-            files
-                .map(|file| file.path())
-                .filter(|it| it.is_file())
-                .try_for_each(|it| durable::remove(&it))?;
-        }
-        for secret in secrets {
-            // An earlier spec is in force, whose Secret is gone or mistyped: the node keeps its files.
-            let found = all.secrets.get(&(plan.namespace.clone(), secret.name.clone()));
-            let found = found.filter(|found| secret.files.iter().any(|key| found.get(key).is_some()));
-            let Some(found) = found else { continue };
-            // New files come before old ones go, and the first of the list comes last: a node that starts in between must not find a
-            // new key without the previous one.
-            let (wanted, unwanted): (Vec<&str>, Vec<&str>) =
-                secret.files.iter().rev().partition(|key| found.get(key).is_some());
-            for key in wanted.into_iter().chain(unwanted) {
-                let path = home.join(secret.folder).join(key);
-                let present = durable::read(&path)?.map(Zeroizing::new);
-                match found.get(key) {
-                    wanted if present.as_ref().map(|bytes| bytes.as_slice()) == wanted => {}
-                    Some(bytes) => durable::replace(&path, bytes, Mode::Private)?,
-                    None => durable::remove(&path)?,
-                }
+        for folder in GivenSecret::NODE_FOLDERS {
+            let secrets = plan.desired.secrets.get(&process.node).into_iter().flatten();
+            let secrets: Vec<_> = secrets.filter(|it| it.folder == folder).cloned().collect();
+            if secrets.is_empty() {
+                let files = home.join(folder).read_dir().into_iter().flatten().flatten();
+                files
+                    .map(|file| file.path())
+                    .filter(|it| it.is_file())
+                    .try_for_each(|it| durable::remove(&it))?;
             }
+            write_files(&home, all, &plan.namespace, &secrets)?;
         }
     }
     Ok(())
+}
+
+/// Updates the files of Secrets that share one folder below `home`, and returns whether any file has changed.
+///
+/// If one of the Secrets cannot be used, all files stay as they are. That happens while an earlier spec is in force whose Secret is gone.
+pub(super) fn write_files(
+    home: &Path,
+    all: &Manifests,
+    namespace: &Namespace,
+    secrets: &[GivenSecret],
+) -> Result<bool, LocalError> {
+    if secrets.iter().any(|secret| fault(all, namespace, secret).is_some()) {
+        return Ok(false);
+    }
+    let mut files = vec![];
+    for secret in secrets {
+        let found = all.secrets.get(&(namespace.clone(), secret.name.clone()));
+        for key in secret.files {
+            files.push((home.join(secret.folder).join(key), found.and_then(|it| it.get(key))));
+        }
+    }
+    // Files are written in reverse order, and removals come last. A node that starts in between must not find a new encryption key
+    // without the previous one, nor a database's address without its certificate authority.
+    files.reverse();
+    files.sort_by_key(|(_, wanted)| wanted.is_none());
+    let mut has_changed = false;
+    for (path, wanted) in files {
+        has_changed |= update_private_file(&path, wanted)?;
+    }
+    Ok(has_changed)
+}
+
+/// Gives a private file the `wanted` contents, or removes it for `None`. Returns whether the file has changed.
+pub(super) fn update_private_file(path: &Path, wanted: Option<&[u8]>) -> Result<bool, LocalError> {
+    let present = durable::read(path)?.map(Zeroizing::new);
+    match wanted {
+        _ if present.as_ref().map(|bytes| bytes.as_slice()) == wanted => return Ok(false),
+        Some(bytes) => durable::replace(path, bytes, Mode::Private)?,
+        None => durable::remove(path)?,
+    }
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+
+    use althing_types::store::{CA_FILE, URI_FILE};
+
+    use super::*;
+    use crate::{LocalEdge, LocalSettings};
+    use althing_operator::edge::{Apply, plan_once};
+    use althing_operator::manifest::{SourceFile, read};
+    use althing_operator::plan::Step;
+
+    const MANIFESTS: &str = "
+{apiVersion: althing.dev/v1alpha1, kind: Consortium, metadata: {name: trade}, spec: {chainId: 20260, registrar: {managed: {validity: 87600h}}}}
+---
+{apiVersion: althing.dev/v1alpha1, kind: Agency, metadata: {name: bank}, spec: {consortium: trade}}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Node
+metadata: {name: node-0}
+spec: {agency: bank, storage: {engine: PostgreSQL, connection: {secretName: database}}}
+";
+
+    fn namespace() -> Namespace {
+        Namespace::new("trade").unwrap()
+    }
+
+    fn with_secret(fields: &str) -> Result<Manifests, String> {
+        let text = format!("{MANIFESTS}---\n{{apiVersion: v1, kind: Secret, metadata: {{name: database}}, {fields}}}");
+        let name = "all.yaml".to_owned();
+        read(&[SourceFile { name, text }], &namespace()).map_err(|errors| format!("{errors:?}"))
+    }
+
+    #[test]
+    fn secret_reaches_only_private_files_and_follows_changes() {
+        let state = tempfile::tempdir().unwrap();
+        let program = tempfile::NamedTempFile::new().unwrap();
+        let mut edge = LocalEdge::open(LocalSettings::new(state.path(), program.path())).unwrap();
+        let folder = edge.layout().nodes(&namespace()).join("node-0/store");
+        let now = jiff::Timestamp::now();
+        for (fields, uri, has_authority) in [
+            ("stringData: {uri: hunter1, ca.crt: pem}", "hunter1", true),
+            ("data: {uri: aHVudGVyMg==}", "hunter2", false),
+        ] {
+            let all = with_secret(fields).unwrap();
+            // Each round makes keys or certificates of one level.
+            for _ in 0..8 {
+                let plan = plan_once(&mut edge, &all, &all.namespaces[&namespace()], now).unwrap();
+                assert!(!format!("{all:?} {plan:?}").contains("hunter"));
+                edge.write_secrets(&all, &plan).unwrap();
+                for step in plan.steps.iter().filter(|step| !matches!(step, Step::StartProcess(_))) {
+                    edge.apply(&namespace(), step, now).unwrap();
+                }
+            }
+            let file = folder.join(URI_FILE);
+            assert_eq!(fs::read_to_string(&file).unwrap(), uri);
+            assert_eq!(fs::metadata(file).unwrap().permissions().mode() & 0o777, 0o600);
+            assert_eq!(folder.join(CA_FILE).exists(), has_authority);
+        }
+    }
+
+    #[test]
+    fn wrong_secret_is_named_without_its_values() {
+        let refusal = with_secret("data: {uri: 'hunter:1'}").unwrap_err();
+        assert!(refusal.contains("base64") && !refusal.contains("hunter"), "{refusal}");
+        let found = faults(&with_secret("stringData: {url: hunter}").unwrap(), &namespace());
+        assert_eq!(Vec::from_iter(found.values()), ["Secret database has no key uri"]);
+    }
+
+    #[test]
+    fn folder_keeps_all_files_while_one_of_its_secrets_is_unusable() {
+        let home = tempfile::tempdir().unwrap();
+        let connection = althing_crds::v1alpha1::StoreConnection {
+            secret_name: "database".to_owned(),
+            ca_secret_name: Some("database".to_owned()),
+        };
+        let secrets = GivenSecret::of_connection(&connection, "store");
+        for (fields, has_changed) in [
+            ("stringData: {uri: old, ca.crt: pem}", true),
+            ("stringData: {uri: new}", false),
+        ] {
+            let all = with_secret(fields).unwrap();
+            assert_eq!(
+                write_files(home.path(), &all, &namespace(), &secrets).unwrap(),
+                has_changed
+            );
+            assert_eq!(fs::read_to_string(home.path().join("store/uri")).unwrap(), "old");
+        }
+    }
 }

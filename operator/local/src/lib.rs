@@ -16,7 +16,6 @@ mod apply;
 mod brought;
 mod certificates;
 mod clock;
-mod connection;
 mod durable;
 mod error;
 mod given;
@@ -51,9 +50,9 @@ pub use view::{LocalNode, LocalView};
 use althing_operator::edge::{Apply, Observe, Place, WriteStatus};
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::Manifests;
-use althing_operator::name::{AgencyName, BridgeName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::disruption::TRIAL_SECONDS;
-use althing_operator::plan::{NamespacePlan, Observed, Placement, Ports, Step};
+use althing_operator::plan::{NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use durable::Mode;
 use supervise::{Children, Supervisor};
@@ -140,9 +139,7 @@ pub struct LocalEdge {
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
     /// Found by `place`, which alone is given the manifests, for the observation that follows it.
-    connection_faults: connection::Faults,
-    secret_faults: given::Faults,
-    endpoint_faults: BTreeMap<(BridgeName, String), String>,
+    secret_faults: SecretFaults,
     _lock: lock::Lock,
 }
 
@@ -171,9 +168,7 @@ impl LocalEdge {
             children: Children::new(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
-            connection_faults: BTreeMap::new(),
             secret_faults: BTreeMap::new(),
-            endpoint_faults: BTreeMap::new(),
             _lock: lock,
         })
     }
@@ -292,9 +287,7 @@ impl Observe for LocalEdge {
                 .iter()
                 .map(|(node, report)| (node.clone(), report.stores.clone()))
                 .collect(),
-            connection_faults: self.connection_faults.clone(),
             secret_faults: self.secret_faults.clone(),
-            endpoint_faults: self.endpoint_faults.clone(),
             tls: nodes.into_iter().map(|(node, report)| (node, report.tls)).collect(),
             ..observe::observe(&self.supervisor, namespace)?
         })
@@ -303,9 +296,7 @@ impl Observe for LocalEdge {
 
 impl Place for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
-        self.connection_faults = connection::faults(all, namespace);
         self.secret_faults = given::faults(all, namespace);
-        self.endpoint_faults = agents::faults(all, namespace);
         let mut placement = place::place(&self.supervisor.layout, self.first, all, namespace)?;
         for endpoint in placement.values_mut() {
             if self.program.is_none() {
@@ -330,9 +321,8 @@ impl Apply for LocalEdge {
         brought::take(self.layout(), all, manifests)
     }
 
-    fn write_connections(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
-        given::write(self.layout(), all, plan)?;
-        connection::write(self.layout(), all, plan)
+    fn write_secrets(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
+        given::write(self.layout(), all, plan)
     }
 
     fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {

@@ -48,8 +48,8 @@ pub trait Apply: Observe {
         Ok(())
     }
 
-    /// Gives the nodes the Secrets of their stores, where the edge has to do that itself. A plan holds only their names.
-    fn write_connections(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
+    /// Writes the files of the Secrets that nodes name. A plan holds only their names.
+    fn write_secrets(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
         Ok(())
     }
 
@@ -116,7 +116,7 @@ pub fn round<E: Edge>(
         .iter()
         .map(|(agency, it)| (agency.clone(), it.to_text()));
     edge.keep_bundles(&plan.namespace, records.collect())?;
-    edge.write_connections(all, &plan)?;
+    edge.write_secrets(all, &plan)?;
     for step in &plan.steps {
         on_step(step);
         edge.apply(&plan.namespace, step, now)?;

@@ -1,15 +1,136 @@
-//! The Secrets that people give nodes, by name.
+//! Secrets that users create and name in their manifests, such as database credentials.
+//!
+//! A plan holds only the names of these Secrets. The edge checks each one, reports problems in the next observation, and delivers the
+//! listed keys to the node or agent as files. The constructors of [`GivenSecret`] list every kind of such a Secret.
 
+use althing_crds::v1alpha1::{NodeSpec, NodeStorage, StorageEngine, StoreConnection};
+use althing_types::store::{CA_FILE, URI_FILE};
+use althing_types::{backup, encryption};
 use serde::Serialize;
 
-/// A person's Secret, which a Node names.
+use super::agent::URLS_FILE;
+
+/// The optional key of a database connection that holds a client certificate and its private key.
+const CLIENT_FILE: &str = "client.pem";
+const CONNECTION_FOLDER: &str = "store";
+
+/// The label with which a Secret on Kubernetes names the object that may use it.
+///
+/// The author of a manifest chooses the Secret's name, but may have no right to read Secrets. Without the label, that author could
+/// have any Secret mounted (ADR 0041).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub enum SecretLabel {
+    /// Names one Node. It cannot name an Agency, because a database belongs to a single node (ADR 0077).
+    StoreOf,
+    /// Names one Node, or the Agency whose nodes may all use the Secret.
+    SecretOf,
+    /// Names one Bridge.
+    EndpointsOf,
+}
+
+/// A user's Secret that a Node or a Bridge names, with the rules for checking and delivering it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct GivenSecret {
-    /// The field that names it.
+    /// The manifest's field that names the Secret, for messages.
     pub field: &'static str,
+    /// The Secret's name.
     pub name: String,
-    /// The folder of its files, below that of `config.ini`.
+    /// The label that the Secret needs. It needs none if only a public certificate is taken from it.
+    pub label: Option<SecretLabel>,
+    /// The folder of its files, relative to the folder of the program's configuration file. It may be empty.
     pub folder: &'static str,
-    /// The keys that become files there, if it has them. No other key reaches the node.
+    /// The keys that become files. No other key is delivered, so naming the Secret of a private key does not expose that key.
     pub files: &'static [&'static str],
+    /// The key without which the Secret is useless. If this is `None`, any one of `files` is enough.
+    pub required_key: Option<&'static str>,
+    /// Whether a pod must not start without the files. This is rare, because a missing file also stops the kubelet from refreshing
+    /// the whole volume, and the program explains a missing file better than the kubelet does.
+    pub blocks_start: bool,
+}
+
+impl GivenSecret {
+    /// Every folder in which a node outside a container can have the files of a Secret.
+    pub const NODE_FOLDERS: [&str; 3] = [CONNECTION_FOLDER, encryption::KEY_FOLDER, backup::SECRET_FOLDER];
+
+    /// Lists the Secrets that a Node names.
+    pub fn of_node(spec: &NodeSpec, is_in_container: bool) -> Vec<Self> {
+        let mut secrets = vec![];
+        if let Some(storage) = &spec.storage
+            && let Some(connection) = &storage.connection
+        {
+            secrets = Self::of_connection(connection, connection_folder(storage, is_in_container));
+        }
+        secrets.extend(spec.encryption.iter().map(|it| Self {
+            field: "spec.encryption.secretName",
+            name: it.secret_name.clone(),
+            label: Some(SecretLabel::SecretOf),
+            folder: encryption::KEY_FOLDER,
+            files: encryption::FILES,
+            required_key: None,
+            blocks_start: false,
+        }));
+        secrets.extend(spec.backup.iter().map(|it| Self {
+            field: "spec.backup.secretName",
+            name: it.secret_name.clone(),
+            label: Some(SecretLabel::SecretOf),
+            folder: backup::SECRET_FOLDER,
+            files: backup::SECRET_FILES,
+            required_key: None,
+            blocks_start: false,
+        }));
+        secrets
+    }
+
+    /// Lists the Secret of a database connection, followed by the Secret of its certificate authority if that is named separately.
+    pub fn of_connection(connection: &StoreConnection, folder: &'static str) -> Vec<Self> {
+        let field = "spec.storage.connection";
+        let mut secrets = vec![Self {
+            field,
+            name: connection.secret_name.clone(),
+            label: Some(SecretLabel::StoreOf),
+            folder,
+            files: match connection.ca_secret_name {
+                Some(_) => &[URI_FILE, CLIENT_FILE],
+                None => &[URI_FILE, CLIENT_FILE, CA_FILE],
+            },
+            required_key: Some(URI_FILE),
+            blocks_start: false,
+        }];
+        secrets.extend(connection.ca_secret_name.iter().map(|name| Self {
+            field,
+            name: name.clone(),
+            label: None,
+            folder,
+            files: &[CA_FILE],
+            required_key: Some(CA_FILE),
+            // Without the authority, the node might connect to a server that it has not verified.
+            blocks_start: true,
+        }));
+        secrets
+    }
+
+    /// Describes the Secret `name` as the source of a bridge's foreign endpoints.
+    pub fn endpoints(name: &str) -> Self {
+        Self {
+            field: "endpointsSecretName",
+            name: name.to_owned(),
+            label: Some(SecretLabel::EndpointsOf),
+            folder: "",
+            files: &[URLS_FILE],
+            required_key: Some(URLS_FILE),
+            blocks_start: false,
+        }
+    }
+}
+
+/// Returns the folder of the files of a database connection.
+///
+/// A container that restarts in place reads the settings of its next pod. A node that moves out of its database therefore uses another
+/// folder: the old pod finds no connection there, and so cannot move the ledgers onto a disk that is deleted with that pod.
+pub fn connection_folder(storage: &NodeStorage, is_in_container: bool) -> &'static str {
+    if is_in_container && matches!(storage.engine, None | Some(StorageEngine::RocksDB)) {
+        "former-store"
+    } else {
+        CONNECTION_FOLDER
+    }
 }

@@ -31,13 +31,13 @@ use serde::{Serialize, Serializer};
 pub use attestation::{AttestationOrder, AttestationRecord, Attestations, UnsignedStatement};
 pub use disruption::{Disruption, DisruptionReason, HeldLease, Verdict};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
-pub use given::GivenSecret;
+pub use given::{GivenSecret, SecretLabel, connection_folder};
 pub use identity::{
     CertificateOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey, RequestOrder,
 };
 pub use observed::{
     KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement, PodProblem,
-    PodProblemKind, ProcessState, Run,
+    PodProblemKind, ProcessState, Run, SecretFaults,
 };
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_crds::v1alpha1::StoreConnection;
 use althing_governance::logs::Removals;
 use althing_types::status::{GroupStatus, NodeStatus, TlsStatus};
 use althing_types::store::StoreStatus;
@@ -11,12 +10,15 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
-use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
+use crate::name::{AgencyName, AgentName, GroupName, NodeName};
 use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
-use crate::plan::{DisruptionReason, Identity, PublicKey};
+use crate::plan::{DisruptionReason, GivenSecret, Identity, PublicKey};
 use crate::status::{ObjectRef, ObjectStatus};
+
+/// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
+pub type SecretFaults = BTreeMap<(ObjectRef, GivenSecret), String>;
 
 /// Everything a plan of one namespace depends on beside its manifests and the clock.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -45,12 +47,8 @@ pub struct Observed {
     pub superseded: BTreeSet<NodeName>,
     /// The stores of each node that has answered.
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
-    /// Why a node cannot be given the Secrets of a connection, with the remedy.
-    pub connection_faults: BTreeMap<(NodeName, StoreConnection), String>,
-    /// Why a node cannot be given another Secret that it names, with the remedy.
-    pub secret_faults: BTreeMap<(NodeName, super::given::GivenSecret), String>,
-    /// Why the agents of a bridge cannot be given the Secret of this name, with the remedy.
-    pub endpoint_faults: BTreeMap<(BridgeName, String), String>,
+    /// The Secrets that manifests name, but that cannot be used.
+    pub secret_faults: SecretFaults,
     /// The agents that were started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// Processes that run or ran.

@@ -2,8 +2,8 @@
 
 use althing_crds::v1alpha1::{NodeStorage, StorageEngine, StoreConnection, StorePhase};
 use althing_operator::manifest::Manifests;
-use althing_operator::plan::{FileContent, NamespacePlan};
-use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
+use althing_operator::plan::{FileContent, GivenSecret, NamespacePlan};
+use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::store::{StoreState, StoreStatus};
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};
@@ -128,11 +128,16 @@ fn move_in_is_taken_back_only_by_a_move_out() {
     assert_eq!(converge(&mut edge, &leaving).0, Some(StorePhase::MovingOut));
 }
 
+fn report_missing_secret(edge: &mut MemoryEdge) {
+    let secret = GivenSecret::of_connection(&connection(), "store").remove(0);
+    let key = (ObjectRef::Node(node("node-3")), secret);
+    edge.observed.secret_faults.insert(key, "it is missing".to_owned());
+}
+
 #[test]
 fn missing_secret_needs_a_person_on_one_machine() {
     let mut edge = MemoryEdge::default();
-    let fault = ((node("node-3"), connection()), "it is missing".to_owned());
-    edge.observed.connection_faults.extend([fault]);
+    report_missing_secret(&mut edge);
     let all = with("node-3", StorageEngine::PostgreSQL, &sample());
     let (_, plan) = edge.converge(&all, "trade", now());
     let stalled = status(&plan, "node-3").condition(ConditionType::Stalled).unwrap();
@@ -156,8 +161,7 @@ fn ledgers_move_neither_to_another_server_nor_to_a_stale_volume() {
 #[test]
 fn node_stays_as_it_is_when_it_cannot_have_its_secret() {
     let (all, mut edge) = running_in_cluster();
-    let fault = ((node("node-3"), connection()), "it is missing".to_owned());
-    edge.observed.connection_faults.extend([fault]);
+    report_missing_secret(&mut edge);
     let (phase, ready) = converge(&mut edge, &with("node-3", StorageEngine::PostgreSQL, &all));
     assert_eq!((phase, ready.reason), (None, Reason::ReferenceMissing));
     assert!(settings(&edge).contains("type=rocksdb"));

@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::snapshot::NamespaceSnapshot;
-use super::{quota, stores};
+use super::{given, quota};
 use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::child::ChildKind;
 use crate::json::digest;
@@ -94,7 +94,7 @@ impl DryRuns {
                 let run = match valid {
                     Some(run) => run,
                     None => DryRun {
-                        refusal: match lacks_secret(writer, snapshot, &node).await {
+                        refusal: match given::lacking(writer, snapshot, &node).await {
                             Some(why) => Some(why),
                             // Built again, so that only the pods in flight take memory.
                             None => refusal(writer, namespace, &node, &successor(snapshot, &node)?).await,
@@ -158,20 +158,6 @@ fn successor(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     let annotations = template.pointer("/metadata/annotations");
     let metadata = json!({"name": name, "ownerReferences": [owner], "labels": labels, "annotations": annotations});
     Some(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}))
-}
-
-/// A dry run does not check mounts, and no watch reports that a person's Secret is gone.
-async fn lacks_secret(writer: &Writer, snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<String> {
-    if let Some(why) = super::given::lacking(writer, snapshot, node).await {
-        return Some(why);
-    }
-    let connection = snapshot.plan.desired.stores.get(node)?.storage.connection.as_ref()?;
-    let namespace = snapshot.cached.manifests.namespace.as_str();
-    let fault = stores::connection_fault(writer, namespace, node, connection).await;
-    Some(match fault.transpose()? {
-        Ok(fault) => format!("its next pod could not use its store: {fault}"),
-        Err(error) => format!("the Secrets of its store cannot be checked: {error}"),
-    })
 }
 
 /// The reason to keep the running pod, with the next step.

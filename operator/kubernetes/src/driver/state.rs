@@ -82,12 +82,10 @@ impl Reconciliation<'_> {
             }
             // Facts from peers or an earlier accepted spec are in force, and may refer to other keys and records.
             // The old state is dropped first, because each holds a copy of the responses.
-            let faults = std::mem::take(&mut state.observed.connection_faults);
             let secret_faults = std::mem::take(&mut state.observed.secret_faults);
             drop(state);
             state = self.read_state(&objects, manifests, now).await?;
             // Those of refused specs are looked at again, too.
-            state.observed.connection_faults.extend(faults);
             state.observed.secret_faults.extend(secret_faults);
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);
@@ -130,9 +128,7 @@ impl Reconciliation<'_> {
         });
         observed.trial = context.settings.trial;
         observed.genesis_room = Some(context.cache.budget.genesis_room(objects));
-        observed.connection_faults = stores::connection_faults(&context.writer, objects, manifests).await?;
         observed.secret_faults = super::given::secret_faults(&context.writer, objects, manifests).await?;
-        observed.endpoint_faults = super::agents::endpoint_faults(&context.writer, objects, manifests).await?;
         observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
         let live = live_children(objects, &contents);
         let mut facts = LiveFacts::of(&live);

@@ -1,69 +1,13 @@
-//! Nodes on stores: whether they may have their Secrets, and the pods that a dead machine does not give up.
+//! Finds the pods on failed machines that can be replaced because their nodes use an external database.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::StoreConnection;
-use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use jiff::Timestamp;
 
 use super::snapshot::NamespaceSnapshot;
-use crate::apply::{WriteError, Writer};
 use crate::cache::{Entry, Item, NamespaceObjects, ObservedPod};
-use crate::child::ChildKind;
-use crate::lower::is_mounted;
-use crate::names::{self, label};
-use crate::observe::child;
-
-/// The connections that nodes cannot be given. Only labels are read, and only until a StatefulSet mounts the Secrets: they are not watched.
-/// From then on they are checked with the dry run before each disruption.
-///
-/// The writer of a Node chooses the Secret's name, and may have no right to Secrets. So the Secret names its user in return (ADR 0041).
-pub(super) async fn connection_faults(
-    writer: &Writer,
-    objects: &NamespaceObjects,
-    manifests: &NamespaceManifests,
-) -> Result<BTreeMap<(NodeName, StoreConnection), String>, WriteError> {
-    let namespace = manifests.namespace.as_str();
-    let mut faults = BTreeMap::new();
-    for (name, node) in &manifests.nodes {
-        let Some(connection) = node.spec.storage.as_ref().and_then(|it| it.connection.as_ref()) else {
-            continue;
-        };
-        if child(objects, ChildKind::StatefulSet, &names::node(name)).is_some_and(|set| is_mounted(&set, connection)) {
-            continue;
-        }
-        let fault = connection_fault(writer, namespace, name, connection).await?;
-        faults.extend(fault.map(|fault| ((name.clone(), connection.clone()), fault)));
-    }
-    Ok(faults)
-}
-
-/// Why the node cannot have these Secrets now, if it cannot.
-pub(super) async fn connection_fault(
-    writer: &Writer,
-    namespace: &str,
-    name: &NodeName,
-    connection: &StoreConnection,
-) -> Result<Option<String>, WriteError> {
-    let missing = |secret: &str| format!("Secret {secret} is not in this namespace");
-    let secret = &connection.secret_name;
-    let is_user = |user: &String| user == name.as_str();
-    let mut fault = match writer.secret_labels(namespace, secret).await? {
-        None => Some(missing(secret)),
-        Some(labels) if labels.get(label::STORE_OF).is_some_and(is_user) => None,
-        Some(_) => Some(format!(
-            "Secret {secret} is not labelled for this node; if it is meant for it, run kubectl -n {namespace} label --overwrite secret {secret} {}={name}",
-            label::STORE_OF
-        )),
-    };
-    if let Some(authority) = connection.ca_secret_name.as_ref().filter(|_| fault.is_none())
-        && writer.secret_labels(namespace, authority).await?.is_none()
-    {
-        fault = Some(missing(authority));
-    }
-    Ok(fault)
-}
+use crate::names;
 
 fn pods(objects: &NamespaceObjects) -> impl Iterator<Item = (NodeName, &Entry, &ObservedPod)> {
     objects.values().filter_map(|entry| match &entry.item {
@@ -95,10 +39,9 @@ pub(super) fn overdue(snapshot: &NamespaceSnapshot) -> Vec<(NodeName, &Entry)> {
     overdue.map(|(node, entry, _)| (node, entry)).collect()
 }
 
-/// Whether something is awaited that no watch reports: a Secret, or the end of a grace period.
+/// Whether such a pod is being deleted. No watch reports the end of its grace period.
 pub(super) fn is_waiting(snapshot: &NamespaceSnapshot) -> bool {
-    let observed = &snapshot.state.observed;
-    !observed.connection_faults.is_empty() || !observed.secret_faults.is_empty() || leaving(snapshot).next().is_some()
+    leaving(snapshot).next().is_some()
 }
 
 #[cfg(test)]

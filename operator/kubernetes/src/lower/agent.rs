@@ -5,8 +5,8 @@ use std::net::{Ipv6Addr, SocketAddr};
 
 use althing_bridge_types::{CONFIG_FILE, PORT};
 use althing_operator::name::AgentName;
-use althing_operator::plan::Identity;
-use althing_operator::plan::agent::{Agent, KEY_FILE, URLS_FILE};
+use althing_operator::plan::agent::{Agent, KEY_FILE};
+use althing_operator::plan::{GivenSecret, Identity};
 use althing_operator::sdk;
 use althing_operator::status::ObjectRef;
 use serde_json::{Map, Value, json};
@@ -15,7 +15,7 @@ use super::context::LoweringContext;
 use super::network::{clients, matching, operators, tcp};
 use super::node::spec;
 use super::pod::{self, port};
-use super::{egress, security};
+use super::{egress, given, security};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::{self, label};
 
@@ -36,13 +36,6 @@ impl LoweringContext<'_> {
         });
         planned.flat_map(|agent| agent.children())
     }
-}
-
-/// Whether the pods of a StatefulSet have the endpoints of this Secret.
-pub(crate) fn mounts_urls(set: &Value, secret: &str) -> bool {
-    let sources = set.pointer("/spec/template/spec/volumes/0/projected/sources");
-    let mut sources = sources.and_then(Value::as_array).into_iter().flatten();
-    sources.any(|it| it["secret"]["name"] == secret && it["secret"]["items"][0]["key"] == URLS_FILE)
 }
 
 struct AgentContext<'a> {
@@ -183,9 +176,8 @@ impl AgentContext<'_> {
             json!({"secret": {"name": own, "items": [item(names::KEY_FILE, KEY_FILE)]}}),
             json!({"secret": {"name": client, "items": ([sdk::KEY, sdk::CERTIFICATE, sdk::TRUST].map(|it| item(it, it)))}}),
         ];
-        // Optional, because a missing key would stop the refresh of the whole folder, and the agent names it better than a kubelet does.
-        let urls = |name| json!({"secret": {"name": name, "items": [item(URLS_FILE, URLS_FILE)], "optional": true}});
-        sources.extend(self.agent.endpoints_secret.as_ref().map(urls));
+        let endpoints = self.agent.endpoints_secret.as_deref().map(GivenSecret::endpoints);
+        sources.extend(endpoints.map(|secret| json!(given::projection(&secret))));
         sources
     }
 }

@@ -1,21 +1,24 @@
-//! The Secrets that people give a node, in its pod.
+//! Mounts the Secrets that manifests name into the pods of nodes and agents.
 
-use althing_operator::controller::node::secrets::GivenSecret;
+use althing_operator::plan::GivenSecret;
 use k8s_openapi::api::core::v1::{KeyToPath, SecretProjection, VolumeProjection};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-/// Optional, because a Secret need not have every key, and a missing one would stop the refresh of the whole folder.
+/// Returns the source of a projected volume that delivers the Secret's listed keys.
 pub(super) fn projection(secret: &GivenSecret) -> VolumeProjection {
     let item = |key: &&str| KeyToPath {
         key: (*key).to_owned(),
-        path: format!("{}/{key}", secret.folder),
+        path: match secret.folder {
+            "" => (*key).to_owned(),
+            folder => format!("{folder}/{key}"),
+        },
         ..KeyToPath::default()
     };
     VolumeProjection {
         secret: Some(SecretProjection {
             name: secret.name.clone(),
             items: Some(secret.files.iter().map(item).collect()),
-            optional: Some(true),
+            optional: (!secret.blocks_start).then_some(true),
         }),
         ..VolumeProjection::default()
     }
@@ -25,8 +28,6 @@ pub(super) fn projection(secret: &GivenSecret) -> VolumeProjection {
 pub(crate) fn is_given(set: &Value, secret: &GivenSecret) -> bool {
     let sources = set.pointer("/spec/template/spec/volumes/0/projected/sources");
     let mut sources = sources.and_then(Value::as_array).into_iter().flatten();
-    sources.any(|source| {
-        let path = source["secret"]["items"][0]["path"].as_str().unwrap_or_default();
-        source["secret"]["name"] == secret.name && path.split('/').next() == Some(secret.folder)
-    })
+    let wanted = json!(projection(secret).secret);
+    sources.any(|source| source["secret"]["name"] == wanted["name"] && source["secret"]["items"] == wanted["items"])
 }

@@ -46,7 +46,6 @@ use std::collections::BTreeSet;
 use althing_operator::status::ObjectRef;
 
 pub use agent::AGENT_CONTAINER;
-pub(crate) use agent::mounts_urls;
 pub(crate) use budget::{closing_patch, is_open};
 pub use certificate::leaf;
 pub use context::LoweringContext;
@@ -56,7 +55,6 @@ pub(crate) use group_service::{GROUP_NAMES_BYTES, group_names};
 pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, DATA_VOLUME, default_resources};
 pub use process::PodProcess;
-pub(crate) use store::is_mounted;
 
 use crate::cache::{MemoryBudget, NamespaceObjects};
 use crate::child::Child;

@@ -336,7 +336,6 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     let of_people = node.lowering.desired.secrets.get(name).into_iter().flatten();
     let sources = iter::once(public)
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
-        .chain(store::connection(node.store()))
         .chain(of_people.map(given::projection))
         .collect();
     let empty_dir = store::disposable_disk(node.store(), node.disk_size());

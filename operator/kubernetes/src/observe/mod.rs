@@ -52,9 +52,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
             .map(|(node, report)| (node.clone(), report.stores.clone()))
             .collect(),
         // The driver reads these Secrets.
-        connection_faults: BTreeMap::new(),
         secret_faults: BTreeMap::new(),
-        endpoint_faults: BTreeMap::new(),
         // The driver has their answers.
         agents: BTreeMap::new(),
         processes: pods.processes(),

@@ -13,7 +13,7 @@ use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
-use crate::plan::{Endpoint, Identity, KeyOrder, RpcSecurity};
+use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
 use crate::sdk;
 use crate::status::{ObjectRef, Reason};
 
@@ -275,8 +275,9 @@ impl Planner<'_> {
         let contracts = bridge.contracts.unwrap_or_default();
         let spec = self.ctx.manifests.bridges.get(&bridge.name).map(|it| &it.spec);
         let secret = spec.and_then(|spec| spec.endpoints_secret(agency.as_str())).cloned();
-        let faults = &self.ctx.observed.endpoint_faults;
-        if let Some(fault) = secret.clone().and_then(|it| faults.get(&(bridge.name.clone(), it))) {
+        let key = |name| (ObjectRef::Bridge(bridge.name.clone()), GivenSecret::endpoints(name));
+        let faults = &self.ctx.observed.secret_faults;
+        if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
             return Err(Hold::pending(Reason::WrongEndpoints, fault));
         }
         let declared = self.accounts.iter().filter(|(it, _)| bridge.signers.contains_key(*it));

@@ -10,9 +10,8 @@ use althing_types::config::{GroupConfig, LogLevel, NodeConfig, StorageEngine};
 use jiff::SignedDuration;
 
 use super::settings::node_config;
-use super::store::connection_folder;
 use crate::controller::{Hold, Outcome, duration, group};
-use crate::plan::Endpoint;
+use crate::plan::{Endpoint, connection_folder};
 
 /// The node's defaults, overridden by the manifest.
 pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {

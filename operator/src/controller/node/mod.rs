@@ -3,7 +3,6 @@
 mod config;
 pub mod external;
 pub mod plan;
-pub mod secrets;
 mod settings;
 pub mod store;
 pub mod validate;

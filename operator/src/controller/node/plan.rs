@@ -13,7 +13,7 @@ use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition, inherited};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
-use crate::plan::{Endpoint, Identity};
+use crate::plan::{Endpoint, GivenSecret, Identity};
 use crate::status::{ObjectRef, Reason};
 
 /// A node that is known: its identity, and what is needed to run it when it is this namespace's.
@@ -41,6 +41,8 @@ pub struct OwnNode {
     pub spec: OwnNodeSpec,
     /// Where its ledgers are; none without a store.
     pub store: Option<NodeStoreStatus>,
+    /// The user's Secrets whose files the node gets.
+    pub secrets: Vec<GivenSecret>,
 }
 
 /// The listener of a node whose clients know it by other certificates than its peers do.
@@ -173,7 +175,7 @@ pub fn plan(
         let found = format!("the folder {}, which no pod has", backup.target);
         return Err(Hold::field("spec.backup.target", found, "s3://BUCKET/PREFIX"));
     }
-    super::secrets::check(ctx, &node.name, &spec.secrets)?;
+    let secrets = usable_secrets(ctx, &node.name, endpoint.container.is_some())?;
     let certificate = certificate?;
     let listener = listener.transpose()?;
     Ok(facts(Some(OwnNode {
@@ -183,8 +185,28 @@ pub fn plan(
         channel: channel?,
         endpoint,
         store: store::plan(ctx, &node.name, &spec.storage)?,
+        secrets,
         spec,
     })))
+}
+
+/// Returns the Secrets that a Node names, or a hold if the edge has found that one of them cannot be used.
+fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<GivenSecret>> {
+    let object = ctx.manifests.nodes.get(node);
+    let secrets = object.map_or_else(Vec::new, |it| GivenSecret::of_node(&it.spec, is_in_container));
+    for secret in &secrets {
+        let key = (ObjectRef::Node(node.clone()), secret.clone());
+        if let Some(fault) = ctx.observed.secret_faults.get(&key) {
+            let text = format!("{}: {fault}", secret.field);
+            // On a cluster, another controller may still create the Secret. On one machine, only the user can.
+            return Err(if ctx.observed.queries_nodes {
+                Hold::pending(Reason::ReferenceMissing, text)
+            } else {
+                Hold::stalled(Reason::ReferenceMissing, text)
+            });
+        }
+    }
+    Ok(secrets)
 }
 
 /// A certificate with the names that the node is reached by.

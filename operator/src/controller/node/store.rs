@@ -17,23 +17,6 @@ use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::status::{ObjectRef, Reason};
 
-/// Below the folder of `config.ini`.
-pub const CONNECTION_FOLDER: &str = "store";
-/// Optional, beside the address: a client certificate and its key.
-pub const CLIENT_FILE: &str = "client.pem";
-
-/// The folder of the connection's files.
-///
-/// A container that restarts in place reads the settings of its next pod. In another folder it finds no connection, and so cannot move the
-/// ledgers out onto a disk that goes with it.
-pub fn connection_folder(storage: &NodeStorage, is_in_container: bool) -> &'static str {
-    if is_in_container && server(storage).is_none() {
-        "former-store"
-    } else {
-        CONNECTION_FOLDER
-    }
-}
-
 /// The engine, unless it is RocksDB.
 fn server(storage: &NodeStorage) -> Option<StorageEngine> {
     storage.engine.filter(|engine| *engine != StorageEngine::RocksDB)
@@ -47,7 +30,7 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
     let engine = recorded.and_then(|it| it.engine);
     let phase = recorded.map(|it| it.phase);
     let refuse = |text: String| Err(Hold::stalled(Reason::InvalidSpec, text));
-    let Some(connection) = &storage.connection else {
+    if storage.connection.is_none() {
         // Also during a move in: a group that has moved halts without its store, and a silent node may have moved any.
         if is_superseded || phase.is_some_and(|phase| phase != StorePhase::MovedOut) {
             return refuse(
@@ -58,15 +41,6 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
             );
         }
         return Ok(None);
-    };
-    if let Some(fault) = ctx.observed.connection_faults.get(&(node.clone(), connection.clone())) {
-        let text = format!("spec.storage.connection: {fault}");
-        // On a cluster the server's own operator may yet make the Secret. On one machine only a person does.
-        return Err(if ctx.observed.queries_nodes {
-            Hold::pending(Reason::ReferenceMissing, text)
-        } else {
-            Hold::stalled(Reason::ReferenceMissing, text)
-        });
     }
     let has_ledgers = ctx.observed.data.contains(node) && !is_superseded;
     let next = match (server(storage), phase) {

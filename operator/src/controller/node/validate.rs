@@ -8,7 +8,6 @@ use althing_types::NodeId;
 use althing_types::config::{NodeConfig, PeerAddress};
 
 use super::config::partial_config;
-use super::secrets::{GivenSecret, given_secrets};
 use crate::controller::certificate::Certificate;
 use crate::controller::{Hold, Outcome, template};
 use crate::name::{AgencyName, NodeName};
@@ -50,7 +49,6 @@ pub struct OwnNodeSpec {
     pub config: NodeConfig,
     /// Overrides `[storage]` in every group of the node.
     pub storage: NodeStorage,
-    pub secrets: Vec<GivenSecret>,
     /// Its container, where nodes run in containers.
     pub container: Container,
 }
@@ -76,7 +74,6 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
                 advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
                 config: partial_config(spec)?,
                 storage: spec.storage.clone().unwrap_or_default(),
-                secrets: given_secrets(spec),
                 container: container(spec)?,
             }))
         }

@@ -2,11 +2,13 @@
 
 use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 use althing_operator::name::BridgeName;
+use althing_operator::plan::GivenSecret;
+use althing_operator::status::ObjectRef;
 use serde_json::json;
 
 use crate::child::{Child, ChildKind};
 use crate::diff::{Writes, writes};
-use crate::lower::mounts_urls;
+use crate::lower::is_given;
 use crate::testing::{Fixture, applied};
 
 const AGENT: &str = "rlc-agency-a-agent";
@@ -51,7 +53,8 @@ fn bridge_adds_children_and_changes_no_other() {
     assert_eq!(others(fixture.children()), Fixture::four_agencies().children());
     let set = fixture.child(ChildKind::StatefulSet, AGENT).body;
     serde_json::from_value::<k8s_openapi::api::apps::v1::StatefulSet>(set.clone()).unwrap();
-    assert!(mounts_urls(&set, "ethereum") && !mounts_urls(&set, "own") && !mounts_urls(&set, "agency-a-sdk-key"));
+    let mounts = |name| is_given(&set, &GivenSecret::endpoints(name));
+    assert!(mounts("ethereum") && !mounts("own") && !mounts("agency-a-sdk-key"));
     assert!(
         !set.to_string().contains("agency-b"),
         "it has only its own agency's keys"
@@ -73,8 +76,11 @@ fn agent_is_kept_while_held_and_deleted_when_unwanted() {
     let at_rest = writes_after(|_| ());
     assert!(at_rest.is_empty(), "{at_rest:#?}");
     let unlabelled = writes_after(|it| {
-        let secret = (BridgeName::new("rlc").unwrap(), "other".to_owned());
-        it.observed.endpoint_faults.insert(secret, String::new());
+        let secret = (
+            ObjectRef::Bridge(BridgeName::new("rlc").unwrap()),
+            GivenSecret::endpoints("other"),
+        );
+        it.observed.secret_faults.insert(secret, String::new());
         spec(it).foreign.endpoints_secret_name = Some("other".to_owned());
     });
     assert_eq!(unlabelled.delete, []);

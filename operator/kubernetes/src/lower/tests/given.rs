@@ -1,7 +1,7 @@
 //! The Secret of a node that encrypts its disk.
 
 use althing_crds::v1alpha1::NodeEncryption;
-use althing_operator::controller::node::secrets::given_secrets;
+use althing_operator::plan::GivenSecret;
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
@@ -21,7 +21,7 @@ fn encrypted_by(secret: &str) -> (Fixture, Value) {
 fn pod_gets_only_the_listed_keys_of_the_named_secret() {
     let (fixture, set) = encrypted_by("disk");
     let (_, other) = encrypted_by("other");
-    let secret = given_secrets(&fixture.manifests.nodes["node-0"].spec).remove(0);
+    let secret = GivenSecret::of_node(&fixture.manifests.nodes["node-0"].spec, true).remove(0);
     assert!(is_given(&set, &secret) && !is_given(&other, &secret));
     let sources = &set["spec"]["template"]["spec"]["volumes"][0]["projected"]["sources"];
     let items = ["key", "previous", "vault", "token", "ca.crt"];

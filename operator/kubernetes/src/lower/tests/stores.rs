@@ -1,11 +1,12 @@
 //! The pod and the claim of a node in each phase of a move.
 
 use althing_crds::v1alpha1::{NodeStorage, StorageEngine, StoreConnection, StorePhase};
+use althing_operator::plan::GivenSecret;
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
 use crate::diff::writes;
-use crate::lower::{LiveFacts, Volume, is_mounted};
+use crate::lower::{LiveFacts, Volume, is_given};
 use crate::names::{annotation, label};
 use crate::testing::{Fixture, applied, node};
 
@@ -60,17 +61,21 @@ fn pod_mounts_only_the_keys_of_a_connection() {
         let sources = set["spec"]["template"]["spec"]["volumes"][0]["projected"]["sources"]
             .as_array()
             .unwrap();
-        let items = |key: &str| json!([{"key": key, "path": format!("{folder}/{key}")}]);
+        let item = |key: &str| json!({"key": key, "path": format!("{folder}/{key}")});
         assert_eq!(
-            sources[sources.len() - 3..],
+            sources[sources.len() - 2..],
             [
-                json!({"secret": {"name": "database", "items": items("uri"), "optional": true}}),
-                json!({"secret": {"name": "database", "items": items("client.pem"), "optional": true}}),
-                json!({"secret": {"name": "authority", "items": items("ca.crt")}}),
+                json!({"secret": {"name": "database", "items": [item("uri"), item("client.pem")], "optional": true}}),
+                json!({"secret": {"name": "authority", "items": [item("ca.crt")]}}),
             ]
         );
-        assert!(is_mounted(&set, &connection("database")));
-        assert!(!is_mounted(&set, &connection("node-0-key")));
+        let is_mounted = |name, folder| {
+            let secrets = GivenSecret::of_connection(&connection(name), folder);
+            secrets.iter().all(|secret| is_given(&set, secret))
+        };
+        assert!(is_mounted("database", folder));
+        assert!(!is_mounted("node-0-key", folder));
+        assert!(!is_mounted("database", "other"), "a new folder needs a new label check");
     }
 }
 
