@@ -1,4 +1,6 @@
-//! Where plans touch the world. An edge observes, applies and writes statuses; everything between is pure.
+//! A synchronous round of reconciliation, and the traits through which it reads and changes the outside world.
+//!
+//! An *edge* is the code that observes the current state, applies the steps of a plan and writes statuses. Planning itself is pure.
 //!
 //! ```text
 //!          ┌──────────────── one round ────────────────┐
@@ -6,7 +8,10 @@
 //!          └────────── until no step is left ──────────┘
 //! ```
 //!
-//! Two edges exist: this machine (folders and processes) and Kubernetes (objects). Both pass one conformance suite.
+//! The package `althing-local-edge` implements these traits with folders and processes, and this crate's tests implement them in
+//! memory. The package `althing-kubernetes` does not implement them: its asynchronous driver calls the planner directly.
+//!
+//! [`entropy`] provides the system's randomness to both edges. Planning never uses it.
 
 pub mod entropy;
 
@@ -21,7 +26,7 @@ use crate::pipeline;
 use crate::plan::{NamespacePlan, Observed, Placement, Step};
 use crate::status::{ObjectRef, ObjectStatus};
 
-/// Reads what is. Writes nothing.
+/// Reads the current state of a namespace without changing it.
 pub trait Observe {
     /// Why observing failed.
     type Error: std::error::Error + Send + Sync + 'static;
@@ -34,11 +39,11 @@ pub trait Observe {
 /// Chooses where nodes listen and how they find each other.
 pub trait Place: Observe {
     /// The endpoints of the own nodes of one namespace. All manifests are given because the namespaces of one machine share
-    /// its ports. Places already taken stay: an endpoint only moves when its manifest asks for it.
+    /// its ports. Assigned endpoints are kept: an endpoint only moves when its manifest asks for it.
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, Self::Error>;
 }
 
-/// Does what a plan says.
+/// Carries out the steps of a plan.
 pub trait Apply: Observe {
     /// Carries one step out completely or leaves everything as it was. Doing a step twice is harmless.
     fn apply(&mut self, namespace: &Namespace, step: &Step, now: Timestamp) -> Result<(), Self::Error>;
@@ -73,7 +78,7 @@ pub trait WriteStatus: Observe {
     fn write_statuses(&mut self, namespace: &Namespace, statuses: &[ObjectStatus]) -> Result<(), Self::Error>;
 }
 
-/// All an edge is.
+/// Everything that [`round`] needs from an edge.
 pub trait Edge: Place + Apply + WriteStatus {}
 
 impl<E: Place + Apply + WriteStatus> Edge for E {}
