@@ -37,17 +37,22 @@ pub(crate) fn digest(value: &Value) -> B256 {
     keccak256(value.to_string())
 }
 
+/// Why a JSON text was not parsed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ParseError {
+    #[error("it would take {} KiB of memory, and {} are allowed", .cost >> 10, .limit >> 10)]
+    TooLarge { cost: usize, limit: usize },
+    #[error("{}", truncate(&.0.to_string()))]
+    Malformed(serde_json::Error),
+}
+
 /// Parses a text whose [`cost`] is within `limit`.
-pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, String> {
+pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, ParseError> {
     let cost = cost(text);
     if cost > limit {
-        return Err(format!(
-            "it would take {} KiB of memory, and {} are allowed",
-            cost >> 10,
-            limit >> 10
-        ));
+        return Err(ParseError::TooLarge { cost, limit });
     }
-    let parse = || serde_json::from_str(text).map_err(|error| truncate(&error.to_string()));
+    let parse = || serde_json::from_str(text).map_err(ParseError::Malformed);
     let has_workers = || Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread);
     if cost > INLINE_COST_MAX && has_workers() {
         tokio::task::block_in_place(parse)
@@ -76,7 +81,7 @@ impl<K: DeserializeOwned> Unparsed<K> {
         cost(self.text.get())
     }
 
-    pub(crate) fn parse(&self) -> Result<K, String> {
+    pub(crate) fn parse(&self) -> Result<K, ParseError> {
         parse(self.text.get(), COST_MAX)
     }
 }
@@ -181,7 +186,7 @@ mod tests {
                 panic!("another event");
             };
             assert_eq!(object.name_any(), "odd");
-            let error = object.parse().unwrap_err();
+            let error = object.parse().unwrap_err().to_string();
             assert!(error.contains(why), "{error}");
         }
     }

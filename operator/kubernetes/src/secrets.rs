@@ -8,7 +8,7 @@ use althing_operator::controller::bridge::recorded_agents;
 use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgentName, BridgeName};
-use althing_operator::pki::{PrivateKey, inspect};
+use althing_operator::pki::{KeyError, PrivateKey, inspect};
 use althing_operator::plan::{FileDigest, Identity, KeyState, PublicKey};
 use althing_operator::sdk;
 use k8s_openapi::api::core::v1::Secret;
@@ -160,7 +160,7 @@ pub(crate) fn key_state(identity: &Identity, location: &KeyLocation, secret: &Se
         (Some(other), _) if other != wanted.to_string() => KeyState::Unreadable(format!(
             "Secret {name} is {other}'s; one of the two objects needs another name"
         )),
-        (Some(_), key) => key.map_or_else(KeyState::Unreadable, KeyState::Present),
+        (Some(_), key) => key.map_or_else(|error| KeyState::Unreadable(error.to_string()), KeyState::Present),
         (None, Ok(key)) if location.has_recorded(&key) => KeyState::Present(key),
         (None, _) => KeyState::Unreadable(format!(
             "Secret {name} is not labelled for {wanted}; if it is meant for it, run kubectl -n {} label secret {name} {}={} {}={}",
@@ -173,14 +173,23 @@ pub(crate) fn key_state(identity: &Identity, location: &KeyLocation, secret: &Se
     }
 }
 
+/// Why a Secret yields no private key.
+#[derive(Debug, thiserror::Error)]
+pub enum SecretKeyError {
+    #[error("it has none of {}", .0.join(", "))]
+    NoEntry([&'static str; 2]),
+    #[error(transparent)]
+    Unusable(KeyError),
+}
+
 /// The private key in a Secret; the error never holds any of it.
-pub fn private_key(identity: &Identity, secret: &Secret) -> Result<PrivateKey, String> {
+pub fn private_key(identity: &Identity, secret: &Secret) -> Result<PrivateKey, SecretKeyError> {
     let data = secret.data.as_ref();
     // The operator's own file, and that of a user-provided TLS Secret.
     let files = [names::key_file(identity), names::PROVIDED_KEY_FILE];
     let found = files.iter().find_map(|file| data?.get(*file));
-    let bytes = found.ok_or_else(|| format!("it has none of {}", files.join(", ")))?;
-    PrivateKey::in_secret(identity.purpose(), &bytes.0, entry(secret, PASSPHRASE))
+    let bytes = found.ok_or(SecretKeyError::NoEntry(files))?;
+    PrivateKey::in_secret(identity.purpose(), &bytes.0, entry(secret, PASSPHRASE)).map_err(SecretKeyError::Unusable)
 }
 
 pub(crate) fn entry<'a>(secret: &'a Secret, name: &str) -> Option<&'a [u8]> {

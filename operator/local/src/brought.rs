@@ -23,7 +23,8 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
             // It is that of a store, with a name that only looks like a key's.
             continue;
         };
-        let key = PrivateKey::in_secret(identity.purpose(), file, secret.get(PASSPHRASE)).map_err(failed)?;
+        let key = PrivateKey::in_secret(identity.purpose(), file, secret.get(PASSPHRASE))
+            .map_err(|error| failed(error.to_string()))?;
         let path = layout.key(namespace, &identity);
         let found = durable::read(&path)?.map(|bytes| keys::public_key(identity.purpose(), &bytes));
         let is_other = found.is_some_and(|found| found != Ok(key.public()));

@@ -4,7 +4,7 @@ use zeroize::Zeroizing;
 
 use super::LocalError;
 use althing_operator::edge::entropy;
-use althing_operator::pki::PrivateKey;
+use althing_operator::pki::{KeyError, PrivateKey};
 use althing_operator::plan::{KeyKind, KeyPurpose, PublicKey};
 
 /// [`entropy::with_entropy`] for `what`.
@@ -26,10 +26,8 @@ pub(super) fn make(what: &str, kind: KeyKind) -> Result<Zeroizing<String>, Local
 }
 
 /// The public half of a key file; the error never holds any of it.
-pub(super) fn public_key(purpose: KeyPurpose, bytes: &[u8]) -> Result<PublicKey, String> {
-    PrivateKey::read(purpose, bytes, None)
-        .map(|key| key.public())
-        .map_err(|error| error.to_string())
+pub(super) fn public_key(purpose: KeyPurpose, bytes: &[u8]) -> Result<PublicKey, KeyError> {
+    PrivateKey::read(purpose, bytes, None).map(|key| key.public())
 }
 
 #[cfg(test)]

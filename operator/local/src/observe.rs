@@ -124,7 +124,7 @@ fn key_state(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Res
             None => KeyState::Missing,
             Some(bytes) => match keys::public_key(identity.purpose(), &bytes) {
                 Ok(public) => KeyState::Present(public),
-                Err(why) => KeyState::Unreadable(why),
+                Err(error) => KeyState::Unreadable(error.to_string()),
             },
         },
     )

@@ -52,6 +52,17 @@ pub struct Contents {
     pub issued: BTreeMap<AgencyName, String>,
 }
 
+/// Why the contents of a signed bundle cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum BundleError {
+    #[error("it has {bytes} bytes; at most {BUNDLE_BYTES_MAX} are accepted")]
+    TooLarge { bytes: usize },
+    #[error("it is not signed by the agency's key")]
+    WrongSignature,
+    #[error("its contents cannot be read; if a newer Althing has signed it, upgrade")]
+    Unreadable,
+}
+
 impl SignedBundle {
     /// Returns the bytes that the agency signs: the domain separator, sequence number, length-prefixed certificate and
     /// body.
@@ -86,23 +97,15 @@ impl SignedBundle {
     }
 
     /// Verifies that `key` has signed the bundle, and parses its contents.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the bundle is too large, the signature is invalid or the body cannot be parsed.
-    pub fn open(&self, key: &PublicKey) -> Result<Contents, String> {
+    pub fn open(&self, key: &PublicKey) -> Result<Contents, BundleError> {
         if self.bytes() > BUNDLE_BYTES_MAX {
-            return Err(format!(
-                "it has {} bytes; at most {BUNDLE_BYTES_MAX} are accepted",
-                self.bytes()
-            ));
+            return Err(BundleError::TooLarge { bytes: self.bytes() });
         }
         if !signature::verify(key, &self.signed(), self.signature.as_slice()) {
-            return Err("it is not signed by the agency's key".to_owned());
+            return Err(BundleError::WrongSignature);
         }
-        // The parser's error is dropped, because it would quote untrusted input.
-        let unreadable = |_| "its contents cannot be read; if a newer Althing has signed it, upgrade".to_owned();
-        serde_json::from_str(&self.body).map_err(unreadable)
+        // The parser's message is dropped, because it would quote the sender's text.
+        serde_json::from_str(&self.body).map_err(|_| BundleError::Unreadable)
     }
 }
 

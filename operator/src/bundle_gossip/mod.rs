@@ -16,7 +16,7 @@ mod bundle;
 mod exchange;
 mod record;
 
-pub use bundle::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
+pub use bundle::{BUNDLE_BYTES_MAX, BundleError, Contents, SignedBundle};
 pub use exchange::{Answer, Exchange, Received};
 pub use record::{Record, manifests_of};
 

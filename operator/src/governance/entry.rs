@@ -8,7 +8,7 @@ use althing_governance::{Ballot, ChangeRequest, Governance, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
-use crate::permissions::{AGREED_FIELD, of_name, resolve};
+use crate::permissions::{AGREED_FIELD, EntryError, of_name, resolve};
 
 /// A governance change declared in a Group's `spec.agreed`, with names resolved to nodeIDs and accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +56,21 @@ impl Entry {
     }
 }
 
+/// Why an entry of `spec.agreed` cannot be turned into a change request.
+#[derive(Debug, thiserror::Error)]
+enum Unresolved {
+    #[error("{field}: the nodeID of Node {node} is not known yet")]
+    UnknownNode { field: String, node: String },
+    #[error("{field}: the governance account of Agency {agency} is not known yet")]
+    UnknownAccount { field: String, agency: String },
+    #[error("{field}.weight: found {found}")]
+    Weight { field: String, found: i32 },
+    #[error("{field}: {error}")]
+    Grantee { field: String, error: EntryError },
+    #[error("{field}.change: found {found}; accepted: 1 or more")]
+    ChangeNumber { field: String, found: i64 },
+}
+
 /// Converts `spec.agreed` into change requests. Returns the entries that could be resolved, and a message for each that
 /// could not, for example because a nodeID is not yet known.
 pub fn entries(
@@ -68,9 +83,10 @@ pub fn entries(
     };
     let members = agreed.members.iter().map(|member| {
         let field = Entry::of_member(&member.node);
-        let node = nodes
-            .get(member.node.as_str())
-            .ok_or_else(|| format!("{field}: the nodeID of Node {} is not known yet", member.node))?;
+        let node = nodes.get(member.node.as_str()).ok_or_else(|| Unresolved::UnknownNode {
+            field: field.clone(),
+            node: member.node.clone(),
+        })?;
         let role = match member.role {
             MemberRole::Sealer => Role::Sealer,
             MemberRole::Observer => Role::Observer,
@@ -80,13 +96,16 @@ pub fn entries(
     });
     let seats = agreed.committee.iter().map(|seat| {
         let field = Entry::of_seat(&seat.agency);
-        let account = accounts.get(seat.agency.as_str()).ok_or_else(|| {
-            format!(
-                "{field}: the governance account of Agency {} is not known yet",
-                seat.agency
-            )
+        let account = accounts
+            .get(seat.agency.as_str())
+            .ok_or_else(|| Unresolved::UnknownAccount {
+                field: field.clone(),
+                agency: seat.agency.clone(),
+            })?;
+        let weight = u32::try_from(seat.weight).map_err(|_| Unresolved::Weight {
+            field: field.clone(),
+            found: seat.weight,
         })?;
-        let weight = u32::try_from(seat.weight).map_err(|_| format!("{field}.weight: found {}", seat.weight))?;
         entry(field, ChangeRequest::Weight(*account, weight), seat.change, false)
     });
     let settings = agreed.system_config.iter().map(|setting| {
@@ -97,7 +116,10 @@ pub fn entries(
     let permissions = agreed.permissions.iter().map(|declared| {
         let permission = of_name(declared.permission);
         let field = format!("{AGREED_FIELD}[{permission}]");
-        let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| format!("{field}: {error}"))?;
+        let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| Unresolved::Grantee {
+            field: field.clone(),
+            error,
+        })?;
         entry(
             field,
             ChangeRequest::Permission(permission, grantees),
@@ -110,7 +132,7 @@ pub fn entries(
     for entry in members.chain(seats).chain(settings).chain(permissions) {
         match entry {
             Ok(entry) => resolved.push(entry),
-            Err(why) => unresolved.push(why),
+            Err(why) => unresolved.push(why.to_string()),
         }
     }
     (resolved, unresolved)
@@ -136,9 +158,12 @@ pub fn requested_entries(
     entries(Some(&agreed), nodes, accounts).0
 }
 
-fn entry(field: String, request: ChangeRequest, change: i64, force: bool) -> Result<Entry, String> {
+fn entry(field: String, request: ChangeRequest, change: i64, force: bool) -> Result<Entry, Unresolved> {
     let number = u64::try_from(change).ok().filter(|number| *number > 0);
-    let number = number.ok_or_else(|| format!("{field}.change: found {change}; accepted: 1 or more"))?;
+    let number = number.ok_or_else(|| Unresolved::ChangeNumber {
+        field: field.clone(),
+        found: change,
+    })?;
     Ok(Entry {
         field,
         request,

@@ -29,6 +29,9 @@ pub enum KeyError {
     /// The key is encrypted and no passphrase was given. The caller should tell the user where to supply one.
     #[error("the key is encrypted, and no passphrase is given")]
     Locked,
+    /// The key is encrypted, and its Secret has no passphrase.
+    #[error("{}; put it into the Secret's entry {PASSPHRASE}", Self::Locked)]
+    LockedInSecret,
     /// The key's algorithm or curve is not accepted for the intended purpose.
     #[error("found {found}; accepted: {accepted}")]
     Curve {
@@ -128,10 +131,10 @@ impl PrivateKey {
 
     /// Parses a key taken from a Kubernetes Secret, like [`Self::read`]. If a passphrase is missing, the error names
     /// the Secret's entry that should hold it.
-    pub fn in_secret(purpose: KeyPurpose, file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, String> {
+    pub fn in_secret(purpose: KeyPurpose, file: &[u8], passphrase: Option<&[u8]>) -> Result<Self, KeyError> {
         Self::read(purpose, file, passphrase).map_err(|error| match error {
-            KeyError::Locked => format!("{error}; put it into the Secret's entry {PASSPHRASE}"),
-            error => error.to_string(),
+            KeyError::Locked => KeyError::LockedInSecret,
+            error => error,
         })
     }
 

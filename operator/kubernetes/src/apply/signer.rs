@@ -8,13 +8,22 @@ use std::sync::Arc;
 use althing_operator::edge::entropy::with_entropy;
 use althing_operator::pki::{IssuerMaterial, PrivateKey, issue, request};
 use althing_operator::plan::{
-    AttestationOrder, CertificateOrder, Identity, KeyKind, Observed, PublicKey, RequestOrder,
+    AttestationOrder, CertificateOrder, Identity, KeyOrder, Observed, PublicKey, RequestOrder,
 };
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
 use super::{WriteError, Writer};
 use crate::secrets::{self, KeyLocation};
+
+/// Why there is no public key to certify.
+#[derive(Debug, thiserror::Error)]
+enum SubjectError {
+    #[error(transparent)]
+    Request(#[from] request::RequestError),
+    #[error("the key of {0} is not there")]
+    NoKey(Identity),
+}
 
 /// Signs for one namespace during one round of writes.
 #[derive(Debug)]
@@ -72,7 +81,7 @@ impl<'a> Signer<'a> {
             why,
         };
         let key = self.key(&what, &order.issuer).await?;
-        let subject = self.subject(order).map_err(failed)?;
+        let subject = self.subject(order).map_err(|error| failed(error.to_string()))?;
         let above = if order.subject == order.issuer {
             None
         } else {
@@ -93,17 +102,16 @@ impl<'a> Signer<'a> {
     }
 
     /// The public key that is certified: of a request from elsewhere, else of the subject's own key.
-    fn subject(&self, order: &CertificateOrder) -> Result<PublicKey, String> {
+    fn subject(&self, order: &CertificateOrder) -> Result<PublicKey, SubjectError> {
         match &order.request {
             Some(pem) => {
-                let request = request::verify(pem).map_err(|error| error.to_string())?;
+                let request = request::verify(pem)?;
                 Ok(request.key())
             }
             None => {
                 let found = self.observed.identities.get(&order.subject);
                 let key = found.and_then(|found| found.key.public());
-                key.copied()
-                    .ok_or_else(|| format!("the key of {} is not there", order.subject))
+                key.copied().ok_or_else(|| SubjectError::NoKey(order.subject.clone()))
             }
         }
     }
@@ -130,8 +138,13 @@ impl<'a> Signer<'a> {
     }
 }
 
-/// A new private key in PEM.
-pub(super) fn new_key(kind: KeyKind) -> Result<Zeroizing<String>, String> {
-    let key = with_entropy(|entropy| PrivateKey::generate(kind, entropy)).map_err(|error| error.to_string())?;
-    key.map(|key| key.to_pem()).map_err(|error| error.to_string())
+/// Generates the ordered private key, in PEM.
+pub(super) fn new_key(order: &KeyOrder) -> Result<Zeroizing<String>, WriteError> {
+    let failed = |why| WriteError::Missing {
+        what: format!("make the key of {}", order.identity),
+        why,
+    };
+    let key = with_entropy(|entropy| PrivateKey::generate(order.kind, entropy));
+    let key = key.map_err(|error| failed(error.to_string()))?;
+    key.map(|key| key.to_pem()).map_err(|error| failed(error.to_string()))
 }

@@ -108,10 +108,7 @@ impl StepExecutor<'_> {
     /// POSTs a new key. "Already exists" is read back by the next reconciliation, and never overwritten (spec/safety.md 1).
     async fn make_key(&self, order: &KeyOrder) -> Result<(), WriteError> {
         let name = names::key_secret(&order.identity);
-        let pem = new_key(order.kind).map_err(|why| WriteError::Missing {
-            what: format!("make the key of {}", order.identity),
-            why,
-        })?;
+        let pem = new_key(order)?;
         let builder = self.builder(&names::owner_of(&order.identity))?;
         let content = Map::from_iter([
             ("type".to_owned(), json!("Opaque")),

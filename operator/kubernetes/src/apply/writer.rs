@@ -405,7 +405,10 @@ impl Writer {
         {
             Ok(text) => {
                 self.charge(namespace, text.len());
-                json::parse(&text, json::COST_MAX).map_err(|why| WriteError::Refused { what, why })
+                json::parse(&text, json::COST_MAX).map_err(|error| WriteError::Refused {
+                    what,
+                    why: error.to_string(),
+                })
             }
             Err(kube::Error::Api(status)) if status.is_not_found() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
@@ -421,7 +424,10 @@ impl Writer {
             .await?
             .map_err(|error| WriteError::of(&what, &error))?;
         self.charge(namespace, pod.bytes());
-        pod.parse().map_err(|why| WriteError::Refused { what, why })
+        pod.parse().map_err(|error| WriteError::Refused {
+            what,
+            why: error.to_string(),
+        })
     }
 
     /// Lists the quotas of a namespace.

@@ -38,6 +38,16 @@ impl Default for MemoryBudget {
     }
 }
 
+/// The objects that the manifests of a namespace ask for do not fit into its [`MemoryBudget`].
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the namespace is not reconciled: the objects for its manifests would exceed {limit_mib} MiB. Undo the last change to the \
+     manifests, or have the operator's ALTHING_NAMESPACE_MIB raised"
+)]
+pub struct BudgetExceeded {
+    limit_mib: usize,
+}
+
 impl MemoryBudget {
     /// Stops counting at the limit, so that a flood of small objects does not take quadratic time.
     pub(super) fn covers(self, mut sizes: impl Iterator<Item = usize>) -> bool {
@@ -56,7 +66,7 @@ impl MemoryBudget {
         self,
         cached: &NamespaceObjects,
         children: impl Iterator<Item = Child>,
-    ) -> Result<Vec<Child>, String> {
+    ) -> Result<Vec<Child>, BudgetExceeded> {
         let mut collected = Vec::new();
         let mut bytes: usize = cached.values().map(|entry| entry.bytes).sum();
         for child in children {
@@ -65,11 +75,9 @@ impl MemoryBudget {
             // A child that shrinks frees nothing yet: its write may come last, or fail.
             bytes += wanted.saturating_sub(known.map_or(0, |entry| entry.bytes));
             if bytes > self.0 {
-                return Err(format!(
-                    "the namespace is not reconciled: the objects for its manifests would exceed {} MiB. Undo the last change to the \
-                     manifests, or have the operator's ALTHING_NAMESPACE_MIB raised",
-                    self.0 >> 20
-                ));
+                return Err(BudgetExceeded {
+                    limit_mib: self.0 >> 20,
+                });
             }
             collected.push(child);
         }
@@ -284,6 +292,7 @@ mod tests {
         assert!(
             crate::lower::lower(&lowering, budget, &NamespaceObjects::new())
                 .unwrap_err()
+                .to_string()
                 .contains("would exceed 1 MiB")
         );
     }

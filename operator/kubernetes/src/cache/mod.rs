@@ -17,7 +17,7 @@ mod traffic;
 mod warning;
 mod watch;
 
-pub use budget::MemoryBudget;
+pub use budget::{BudgetExceeded, MemoryBudget};
 pub(crate) use item::STEADY_RUN;
 pub use item::{
     Entry, Item, Kind, LogicalTime, NamespaceObjects, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry,

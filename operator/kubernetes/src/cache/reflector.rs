@@ -287,7 +287,7 @@ impl<K: WatchedResource> Reflector<K> {
         }
         match object.parse() {
             Ok(object) => (self.read)(&object),
-            Err(why) => Some(Entry::of(object.meta(), Item::unreadable(self.kind, why)?)),
+            Err(why) => Some(Entry::of(object.meta(), Item::unreadable(self.kind, why.to_string())?)),
         }
     }
 

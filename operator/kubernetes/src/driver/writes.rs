@@ -42,8 +42,8 @@ impl Reconciliation<'_> {
             differences.extend(lowering.node_port_difference(node));
             self.failures.note(ObjectRef::Node(node.clone()), differences);
         }
-        let mut children =
-            lower(&lowering, self.context.cache.budget, &snapshot.objects).map_err(WriteError::OverBudget)?;
+        let mut children = lower(&lowering, self.context.cache.budget, &snapshot.objects)
+            .map_err(|error| WriteError::OverBudget(error.to_string()))?;
         self.context
             .withdraw_refusal(self.namespace.as_str(), &snapshot.objects)
             .await;

@@ -56,7 +56,7 @@ pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, DATA_VOLUME, default_resources};
 pub use process::PodProcess;
 
-use crate::cache::{MemoryBudget, NamespaceObjects};
+use crate::cache::{BudgetExceeded, MemoryBudget, NamespaceObjects};
 use crate::child::Child;
 use node::NodeContext;
 
@@ -67,12 +67,12 @@ use node::NodeContext;
 ///
 /// # Errors
 ///
-/// A text for people, as soon as the children exceed the budget, together with the `cached` objects.
+/// Fails as soon as the children exceed the budget, together with the `cached` objects.
 pub fn lower(
     lowering: &LoweringContext<'_>,
     budget: MemoryBudget,
     cached: &NamespaceObjects,
-) -> Result<Vec<Child>, String> {
+) -> Result<Vec<Child>, BudgetExceeded> {
     let desired = lowering.desired;
     let genesis = desired
         .genesis

@@ -217,7 +217,7 @@ async fn round_trip<T: DeserializeOwned>(
 /// Parses a JSON response into a value that takes at most `limit` bytes of memory.
 pub(super) fn parse<T: DeserializeOwned>(body: &[u8], limit: usize) -> Result<T, RequestError> {
     let text = str::from_utf8(body).map_err(|error| RequestError::Answer(error.to_string()))?;
-    json::parse(text, limit).map_err(RequestError::Answer)
+    json::parse(text, limit).map_err(|error| RequestError::Answer(error.to_string()))
 }
 
 /// The credentials of an agency's administrators.
@@ -281,7 +281,8 @@ impl TlsConfigCache {
         let chain = chain.ok_or_else(|| no_certificate("it is not issued yet".to_owned()))?;
         let secret = writer.secret(namespace, &names::key_secret(&identity)).await?;
         let secret = secret.ok_or_else(|| no_certificate("its key is missing".to_owned()))?;
-        let private = crate::secrets::private_key(&identity, &secret).map_err(no_certificate)?;
+        let private =
+            crate::secrets::private_key(&identity, &secret).map_err(|error| no_certificate(error.to_string()))?;
         let config = admin_config(chain, &private.to_pem(), trust);
         let tls = Arc::new(config.map_err(|error| no_certificate(error.to_string()))?);
         let made = CachedTlsConfig {

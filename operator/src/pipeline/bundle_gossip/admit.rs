@@ -6,16 +6,17 @@ use std::collections::BTreeMap;
 use althing_types::Address;
 
 use super::{is_agency, is_node, is_plain, pinned_key};
-use crate::bundle_gossip::{Contents, Record, SignedBundle};
+use crate::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
 use crate::controller::attestation::{self, Baseline, FIELD, Statement};
 use crate::controller::certificate::Certificate;
 use crate::controller::claims::Claims;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold};
-use crate::name::{AgencyName, NodeName};
+use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
 use crate::plan::{Identity, PublicKey};
+use crate::status::Obstacle;
 
 /// Agencies without a manifest whose bundles are kept, for people to approve. The newest certificates go first.
 const UNKNOWN_MAX: usize = 8;
@@ -90,16 +91,15 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
                 unknown += usize::from(arrival.store(outcomes, &mut arrivals.records).is_ok());
                 continue;
             }
-            Some(_) if declared.is_none() => {
-                Err("it is signed by another key than the one that is known under this name".to_owned())
-            }
+            Some(_) if declared.is_none() => Err(Rejection::OtherKey),
             Some(agency) if agency.spec.external.is_some() => arrival.store(outcomes, &mut arrivals.records),
             Some(_) => bundle
                 .open(&key)
+                .map_err(Rejection::Bundle)
                 .map(|contents| arrivals.echoes.push(((*bundle).clone(), contents))),
         };
         if let Err(why) = outcome {
-            arrivals.refusals.entry(name).or_insert(why);
+            arrivals.refusals.entry(name).or_insert_with(|| why.to_string());
         }
     }
     bound_unknown(ctx, &mut arrivals.records);
@@ -115,6 +115,45 @@ fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
     }
 }
 
+/// Why a received bundle is not stored.
+#[derive(Debug, thiserror::Error)]
+enum Rejection {
+    #[error(transparent)]
+    Bundle(#[from] BundleError),
+    #[error("it is signed by another key than the one that is known under this name")]
+    OtherKey,
+    #[error("the agency is revoked")]
+    Revoked,
+    #[error("a field is not as the schema of manifests wants it")]
+    Schema,
+    #[error("its facts contradict its certificate")]
+    ContradictsCertificate,
+    #[error("its certificate is not an agency's under a trusted chain certificate")]
+    UntrustedCertificate,
+    #[error("it speaks for Agency {agency} of Consortium {consortium}")]
+    OtherAgency {
+        agency: AgencyName,
+        consortium: ConsortiumName,
+    },
+    #[error("Consortium {0} is not ready")]
+    ConsortiumNotReady(ConsortiumName),
+    #[error("the certificate of Node {node} is not the agency's: {error}")]
+    NodeCertificate {
+        node: NodeName,
+        error: inspect::InspectError,
+    },
+    #[error("its certificate is valid from {from} to {to}")]
+    OutsideValidity { from: jiff::Timestamp, to: jiff::Timestamp },
+    #[error("{}", .0.message)]
+    InvalidFacts(Obstacle),
+}
+
+impl From<Hold> for Rejection {
+    fn from((Hold::Pending(obstacle) | Hold::Stalled(obstacle)): Hold) -> Self {
+        Self::InvalidFacts(obstacle)
+    }
+}
+
 /// One bundle of an agency that is not this namespace's.
 struct Arrival<'a> {
     ctx: &'a Context<'a>,
@@ -125,7 +164,7 @@ struct Arrival<'a> {
 }
 
 impl Arrival<'_> {
-    fn store(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), String> {
+    fn store(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
         let manifests = self.ctx.manifests;
         let record = records.get(self.name);
         // A record that this key has not signed counts for nothing, whatever its number.
@@ -144,16 +183,16 @@ impl Arrival<'_> {
         let contents = self.bundle.open(&self.key)?;
         let consortium = &contents.consortium;
         if contents.agency != *self.name || declared.is_some_and(|it| it.spec.consortium != consortium.as_str()) {
-            return Err(format!(
-                "it speaks for Agency {} of Consortium {consortium}",
-                contents.agency
-            ));
+            return Err(Rejection::OtherAgency {
+                agency: contents.agency,
+                consortium: contents.consortium,
+            });
         }
         let chain = outcomes.chains.get(consortium).and_then(|chain| chain.as_ref().ok());
-        let chain = chain.ok_or_else(|| format!("Consortium {consortium} is not ready"))?;
-        check_certificate(self.ctx, chain, self.certificate).map_err(|why| format!("its certificate {why}"))?;
+        let chain = chain.ok_or_else(|| Rejection::ConsortiumNotReady(consortium.clone()))?;
+        check_certificate(self.ctx, chain, self.certificate)?;
         if declared.is_none() && chain.consortium.revocations.agencies.contains(self.name.as_str()) {
-            return Err("the agency is revoked".to_owned());
+            return Err(Rejection::Revoked);
         }
         let before = before.map(|(_, contents)| contents);
         self.check_facts(&contents, before.as_ref())?;
@@ -176,12 +215,12 @@ impl Arrival<'_> {
     }
 
     /// Nothing in it is another agency's, every attestation holds, and none is older than that of the bundle before.
-    fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), String> {
+    fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
         let name = self.name.as_str();
         let facts = &contents.facts;
         let key = Some(self.key);
         if !is_agency(facts) || !contents.nodes.values().all(is_node) {
-            return Err("a field is not as the schema of manifests wants it".to_owned());
+            return Err(Rejection::Schema);
         }
         let account = facts
             .governance_account
@@ -191,25 +230,27 @@ impl Arrival<'_> {
         if facts.certificate.as_ref() != Some(&self.bundle.certificate)
             || certified.is_some_and(|it| Some(it) != account)
         {
-            return Err("its facts contradict its certificate".to_owned());
+            return Err(Rejection::ContradictsCertificate);
         }
-        let words = |(Hold::Pending(obstacle) | Hold::Stalled(obstacle)): Hold| obstacle.message;
         let mut claims = Claims::of_agency(name, contents.consortium.as_str(), facts);
         claims.nodes.extend(contents.nodes.keys().map(NodeName::as_str));
-        claims.check_observed(self.ctx).map_err(words)?;
+        claims.check_observed(self.ctx)?;
         let newest = before.and_then(|it| it.facts.attestation.as_ref());
         let statement = Statement::agency(name, contents.consortium.as_str(), facts);
-        attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest }).map_err(words)?;
-        attestation::check_genesis(&facts.genesis, key).map_err(words)?;
+        attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest })?;
+        attestation::check_genesis(&facts.genesis, key)?;
         let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
-        attestation::check_wishes(name, &facts.wishes, key, owner).map_err(words)?;
+        attestation::check_wishes(name, &facts.wishes, key, owner)?;
         for (node, external) in &contents.nodes {
             if let Some(Err(error)) = external
                 .certificate
                 .as_deref()
                 .map(|it| inspect::verify_issued_by(it, &self.certificate.pem))
             {
-                return Err(format!("the certificate of Node {node} is not the agency's: {error}"));
+                return Err(Rejection::NodeCertificate {
+                    node: node.clone(),
+                    error,
+                });
             }
             let newest = before.and_then(|it| it.nodes.get(node)?.attestation.as_ref());
             let statement = Statement::node(node.as_str(), name, external);
@@ -218,22 +259,24 @@ impl Arrival<'_> {
                 external.attestation.as_ref(),
                 &statement,
                 Baseline { key, newest },
-            )
-            .map_err(words)?;
+            )?;
         }
         Ok(())
     }
 }
 
 /// An agency certificate holds now, under the chain.
-fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), String> {
+fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
     let facts = &certificate.facts;
     let mut roots = chain.trusted.iter();
     if !facts.is_ca || !roots.any(|root| inspect::verify_issued_by(&certificate.pem, &root.pem).is_ok()) {
-        return Err("is not an agency's under a trusted chain certificate".to_owned());
+        return Err(Rejection::UntrustedCertificate);
     }
     if !facts.is_valid_at(ctx.now) {
-        return Err(format!("is valid from {} to {}", facts.not_before, facts.not_after));
+        return Err(Rejection::OutsideValidity {
+            from: facts.not_before,
+            to: facts.not_after,
+        });
     }
     Ok(())
 }

@@ -37,8 +37,8 @@ pub(crate) struct GroupCheckpoints<'a> {
     of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
     /// The checkpoint that these agencies give to an own agency without one.
     of_namespace: Option<&'a Checkpoint>,
-    /// The partners' checkpoint if one is needed, or a description of their disagreement.
-    of_partners: Result<Option<partners::Offer>, String>,
+    /// The partners' checkpoint if one is needed, or their disagreement.
+    of_partners: Result<Option<partners::Offer>, partners::Disagreement>,
     /// The agencies that have been in sync with `spec.local.checkpoint`.
     pin_confirmed_by: BTreeSet<&'a AgencyName>,
     has_had_blocks: bool,
@@ -198,7 +198,7 @@ impl<'a> GroupCheckpoints<'a> {
             .as_ref()
             .err()
             .filter(|_| self.group.unconfirmed.is_none())
-            .cloned()
+            .map(ToString::to_string)
     }
 }
 

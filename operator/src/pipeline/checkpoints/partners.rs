@@ -32,7 +32,7 @@ impl Outcomes {
             .flatten()
             .filter(|it| it.pinned_checkpoint.is_none());
         let disputed = groups.filter_map(|group| {
-            let why = first_checkpoint(ctx, self, group).err()?;
+            let why = first_checkpoint(ctx, self, group).err()?.to_string();
             let mut nodes = ctx.placement.keys();
             let is_run = nodes.any(|node| inventory::groups_run(ctx, node).contains(&group.group.id));
             (!is_run).then(|| (group.group.name.clone(), why))
@@ -48,12 +48,12 @@ impl Outcomes {
     }
 }
 
-/// Returns the checkpoint to take from the partners, or `None` if they offer none. The error describes their disagreement.
+/// Returns the checkpoint to take from the partners, or `None` if they offer none.
 pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
     group: &GroupFacts,
-) -> Result<Option<Offer>, String> {
+) -> Result<Option<Offer>, Disagreement> {
     let agencies = outcomes.agencies.values().flatten();
     let offers: Vec<_> = agencies
         .filter_map(|agency| offer(ctx, outcomes, group, agency))
@@ -62,17 +62,29 @@ pub(super) fn first_checkpoint(
     if chosen.is_some() || offers.is_empty() {
         return Ok(chosen.cloned());
     }
-    let claims = offers.iter().map(|it| {
-        format!(
-            "{} signed block {} ({:#})",
-            it.agency, it.checkpoint.height, it.checkpoint.hash
-        )
-    });
-    Err(format!(
-        "the partners' checkpoints contradict each other: {}. Import their current bundles, give the nodes that have left the role Free in \
+    Err(Disagreement { offers })
+}
+
+/// The partners offer checkpoints that contradict each other.
+pub(super) struct Disagreement {
+    offers: Vec<Offer>,
+}
+
+impl std::fmt::Display for Disagreement {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let claims = self.offers.iter().map(|it| {
+            format!(
+                "{} signed block {} ({:#})",
+                it.agency, it.checkpoint.height, it.checkpoint.hash
+            )
+        });
+        write!(
+            f,
+            "the partners' checkpoints contradict each other: {}. Import their current bundles, give the nodes that have left the role Free in \
          spec.agreed.members, or set spec.local.checkpoint (docs/operations/checkpoints.md)",
-        abridge_list(claims).join(", ")
-    ))
+            abridge_list(claims).join(", ")
+        )
+    }
 }
 
 /// Returns a partner's offer, unless the partner is revoked or has left the group according to our manifests.

@@ -167,7 +167,7 @@ impl<'a> ChainLeases<'a> {
         &self,
         node: &NodeName,
         is_exempt: impl Fn(&GroupSnapshot) -> bool,
-    ) -> Result<Vec<SharedGroup<'a>>, String> {
+    ) -> Result<Vec<SharedGroup<'a>>, LeaseWait> {
         let groups = self.context.snapshot.groups.iter();
         let mut groups: Vec<_> = groups
             .filter(|(_, group)| needs_lease(group, node) && !is_exempt(group))
@@ -176,10 +176,10 @@ impl<'a> ChainLeases<'a> {
         groups.sort_by_key(|(_, group)| group.id);
         let shared = groups.into_iter().map(|(name, group)| {
             let chain = self.context.chains.get(name).copied();
-            let chain = chain.ok_or_else(|| messages::no_chain_view(name, node))?;
+            let chain = chain.ok_or_else(|| LeaseWait::blocked(messages::no_chain_view(name, node)))?;
             let voter = self.voter(node, chain).ok_or_else(|| {
                 let agency = self.context.nodes.get(node).map(|own| &own.agency);
-                messages::no_seat(name, node, agency)
+                LeaseWait::blocked(messages::no_seat(name, node, agency))
             })?;
             Ok(SharedGroup {
                 name,
@@ -277,7 +277,7 @@ impl<'a> ChainLeases<'a> {
     fn acquire_all(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> Result<(), LeaseWait> {
         // The chain grants no lease that would cost the quorum, so an agency could never suspend all of its sealers.
         let is_exempt = |group: &GroupSnapshot| reason == DisruptionReason::Suspended && group.is_paused(now);
-        for shared in self.shared(node, is_exempt).map_err(LeaseWait::blocked)? {
+        for shared in self.shared(node, is_exempt)? {
             // The first missing lease ends the loop, so leases of higher groups are not `needed` and can be released.
             self.needed.insert((shared.name.clone(), node.clone()));
             self.acquire(shared, node, reason, now)?;
