@@ -23,7 +23,7 @@ up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/sample
 	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
 	@echo; echo '=== building althing, althing-node and althing-bridge'
 	@scripts/build.py -p althing-local -p althing-node -p althing-bridge
-	@$(BIN)/althing up -f $(SAMPLE) --trial-seconds 3
+	@$(BIN)/althing up -f $(SAMPLE) --canary-seconds 3
 
 down: ## Stop the sample consortium; keys and ledgers are kept
 	@if [ -x $(BIN)/althing ]; then $(BIN)/althing down; else echo 'nothing was built here, so nothing runs'; fi

@@ -193,33 +193,7 @@ spec:
                     nullable: true
                     pattern: ^0x[0-9a-fA-F]{40}$
                     type: string
-                  trust:
-                    description: >-
-                      The chain certificates that all of the agency's nodes trust and present. Used
-                      during a rollover of the chain certificate.
-                    nullable: true
-                    properties:
-                      certificates:
-                        description: >-
-                          SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
-                          hex digits.
-                        maxLength: 66
-                        minLength: 66
-                        pattern: ^0x[0-9a-f]{64}$
-                        type: string
-                      issuer:
-                        description: >-
-                          SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
-                          `0x` and 64 hex digits.
-                        maxLength: 66
-                        minLength: 66
-                        pattern: ^0x[0-9a-f]{64}$
-                        type: string
-                    required:
-                    - certificates
-                    - issuer
-                    type: object
-                  wishes:
+                  requests:
                     description: >-
                       The agency's signed requests to groups in which it has no seat. A seat votes
                       for a request only if its own manifest declares it.
@@ -321,6 +295,32 @@ spec:
                     x-kubernetes-list-map-keys:
                     - group
                     x-kubernetes-list-type: map
+                  trust:
+                    description: >-
+                      The chain certificates that all of the agency's nodes trust and present. Used
+                      during a rollover of the chain certificate.
+                    nullable: true
+                    properties:
+                      certificates:
+                        description: >-
+                          SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
+                          hex digits.
+                        maxLength: 66
+                        minLength: 66
+                        pattern: ^0x[0-9a-f]{64}$
+                        type: string
+                      issuer:
+                        description: >-
+                          SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
+                          `0x` and 64 hex digits.
+                        maxLength: 66
+                        minLength: 66
+                        pattern: ^0x[0-9a-f]{64}$
+                        type: string
+                    required:
+                    - certificates
+                    - issuer
+                    type: object
                 type: object
                 x-kubernetes-validations:
                 - message: certificate or certificateSigningRequest must be given
@@ -525,7 +525,7 @@ spec:
                 - signature
                 type: object
               bundle:
-                description: "The number of the agency's newest travelling bundle: the one that was signed here, or for an external agency received from peers."
+                description: "The number of the agency's newest gossiped bundle: the one that was signed here, or for an external agency received from peers."
                 format: int64
                 nullable: true
                 type: integer
@@ -635,41 +635,8 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
-              source:
-                description: >-
-                  The origin of the facts that are in force. Of a manifest and a bundle from
-                  peers, the one with the higher number counts.
-                enum:
-                - Manifest
-                - Peers
-                nullable: true
-                type: string
-              trust:
-                description: "For a local agency: the certificates that all of its running nodes trust and present."
-                nullable: true
-                properties:
-                  certificates:
-                    description: >-
-                      SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
-                      hex digits.
-                    maxLength: 66
-                    minLength: 66
-                    pattern: ^0x[0-9a-f]{64}$
-                    type: string
-                  issuer:
-                    description: >-
-                      SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
-                      `0x` and 64 hex digits.
-                    maxLength: 66
-                    minLength: 66
-                    pattern: ^0x[0-9a-f]{64}$
-                    type: string
-                required:
-                - certificates
-                - issuer
-                type: object
-              wishes:
-                description: "For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.wishes`."
+              requests:
+                description: "For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.requests`."
                 items:
                   description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
                   properties:
@@ -765,6 +732,39 @@ spec:
                   type: object
                 maxItems: 64
                 type: array
+              source:
+                description: >-
+                  The origin of the facts that are in force. Of a manifest and a bundle from
+                  peers, the one with the higher number counts.
+                enum:
+                - Manifest
+                - Peers
+                nullable: true
+                type: string
+              trust:
+                description: "For a local agency: the certificates that all of its running nodes trust and present."
+                nullable: true
+                properties:
+                  certificates:
+                    description: >-
+                      SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
+                      hex digits.
+                    maxLength: 66
+                    minLength: 66
+                    pattern: ^0x[0-9a-f]{64}$
+                    type: string
+                  issuer:
+                    description: >-
+                      SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
+                      `0x` and 64 hex digits.
+                    maxLength: 66
+                    minLength: 66
+                    pattern: ^0x[0-9a-f]{64}$
+                    type: string
+                required:
+                - certificates
+                - issuer
+                type: object
             type: object
         required:
         - spec

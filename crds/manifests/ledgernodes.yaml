@@ -943,7 +943,9 @@ spec:
                 nullable: true
                 type: integer
               previousImage:
-                description: The image before the last upgrade. The node goes back to it without a trial.
+                description: >-
+                  The image before the last upgrade. The node goes back to it without a canary
+                  period.
                 maxLength: 512
                 nullable: true
                 type: string

@@ -57,7 +57,7 @@ pub fn external_agency() -> Agency {
         trust: None,
         attestation: None,
         genesis: vec![],
-        wishes: vec![],
+        requests: vec![],
     };
     let spec = AgencySpec {
         consortium: "trade".into(),

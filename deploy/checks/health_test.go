@@ -158,13 +158,13 @@ status:
   conditions:
     - {type: Ready, status: "True"}
     - {type: RestartPending, status: "True", message: has ended on node-1}`, "Degraded", "node-1"},
-		{"an image is on trial", `
+		{"an image runs on a canary", `
 metadata: {generation: 1}
 status:
   blockedBy: NewImageProvenFirst
   conditions:
     - {type: Ready, status: "True"}
-    - {type: RestartPending, status: "True", message: on trial}`, "Progressing", "on trial"},
+    - {type: RestartPending, status: "True", message: on a canary}`, "Progressing", "on a canary"},
 		{"suspended", `
 metadata: {generation: 1}
 status:

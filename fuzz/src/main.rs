@@ -33,7 +33,7 @@ const DECODERS: [(&str, Decoder); 17] = [
     ("pem", |data| text(data, pem)),
     ("csr", |data| text(data, csr)),
     ("bundle", |data| text(data, bundle)),
-    ("travel", travel),
+    ("bundle_gossip", bundle_gossip),
 ];
 
 /// Chosen at compile time, so that only its code is linked: libFuzzer reads the counters of all linked code after every input.
@@ -131,7 +131,7 @@ fn bundle(text: &str) {
 }
 
 /// Bundles between nodes, and the operator's record of one.
-fn travel(data: &[u8]) {
+fn bundle_gossip(data: &[u8]) {
     althing_node::fuzzing::bundle_message(data);
     text(data, |text| drop(bundle_gossip::manifests_of(text)));
 }

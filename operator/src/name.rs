@@ -284,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_a_dns_label_that_leaves_room_for_its_longest_child() {
+    fn a_name_is_a_dns_label_that_leaves_space_for_its_longest_child() {
         for good in ["a", "node-0", "agency-a", &"n".repeat(NAME_BYTES_MAX)] {
             assert_eq!(NodeName::new(good).unwrap().as_str(), good);
         }

@@ -35,15 +35,15 @@ pub struct NodeFiles {
     pub settings_digests: BTreeMap<GroupId, B256>,
 }
 
-/// Makes the files of one own node, which keeps out whom `cut_off` names. `groups` are those it takes part in, by ascending number.
+/// Makes the files of one own node, which keeps out whom `enforced` names. `groups` are those it takes part in, by ascending number.
 pub fn node_files(
     node: &NodeFacts,
     own: &OwnNode,
-    (chain, cut_off): (&ChainFacts, &RevocationList),
+    (chain, enforced): (&ChainFacts, &RevocationList),
     groups: &[&GroupFacts],
     peers: &[Peer],
 ) -> Outcome<NodeFiles> {
-    let config = complete_config(own, chain, cut_off)?;
+    let config = complete_config(own, chain, enforced)?;
     // Lists are read again by a running node, so that they do not ask for a restart.
     let without_lists = NodeConfig {
         blacklist: Blacklist::default(),
@@ -167,7 +167,7 @@ fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl
 }
 
 /// Completes the manifest's configuration with the node's placement, its consortium and the revocations.
-fn complete_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) -> Outcome<NodeConfig> {
+fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()
             .map_err(|_| Hold::field(what, format!("{text:?}"), "an IP address to listen on"))
@@ -187,9 +187,9 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) 
     config.p2p.listen_port = ports.p2p;
     config.metrics.listen_ip = client;
     config.metrics.listen_port = ports.metrics;
-    config.blacklist.node_ids.extend(&cut_off.node_ids);
-    config.blacklist.agencies.extend(cut_off.agencies.iter().cloned());
-    config.blacklist.serials.extend(cut_off.serials.iter().cloned());
+    config.blacklist.node_ids.extend(&enforced.node_ids);
+    config.blacklist.agencies.extend(enforced.agencies.iter().cloned());
+    config.blacklist.serials.extend(enforced.serials.iter().cloned());
     config.groups.data_path.clone_from(&folders.data);
     config.groups.config_path.clone_from(&folders.configuration);
     config.security = NetworkSecurity {

@@ -2,7 +2,7 @@
 
 use crate::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 
-/// The gravity of a condition that is not well, the gravest first.
+/// The gravity of a condition that is not healthy, the gravest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Concern {
     /// Something does not work, or waits.
@@ -12,8 +12,8 @@ pub enum Concern {
 }
 
 impl ConditionType {
-    /// The status that it has when all is well.
-    pub const fn when_well(self) -> ConditionStatus {
+    /// The status that it has when all is healthy.
+    pub const fn when_healthy(self) -> ConditionStatus {
         match self {
             Self::Ready | Self::InSync | Self::CertificatesValid => ConditionStatus::True,
             _ => ConditionStatus::False,
@@ -22,14 +22,14 @@ impl ConditionType {
 }
 
 impl Condition {
-    /// `None` if it is well. An external node is not observed from here, so its unknown conditions are well.
+    /// `None` if it is healthy. An external node is not observed from here, so its unknown conditions are healthy.
     pub fn concern(&self, is_external: bool) -> Option<Concern> {
         use Reason::{NoFaultTolerated, PartlyApplied, SealersDown, SealersShareMachine, SealersShareStore};
         // A suspension is no fault. One that waits shows in `RestartPending`.
         if self.kind == ConditionType::Suspended || self.reason == Reason::Suspended {
             return None;
         }
-        if self.status == self.kind.when_well() {
+        if self.status == self.kind.when_healthy() {
             let has_remark = matches!(
                 self.reason,
                 PartlyApplied | SealersDown | SealersShareMachine | SealersShareStore
@@ -51,7 +51,7 @@ impl Condition {
 }
 
 impl ObjectStatus {
-    /// The conditions that are not well, the gravest first. Of several with one message only the first counts.
+    /// The conditions that are not healthy, the gravest first. Of several with one message only the first counts.
     pub fn concerns(&self, is_external: bool) -> Vec<(Concern, &Condition)> {
         let conditions = self.conditions.iter();
         let mut all: Vec<_> = conditions

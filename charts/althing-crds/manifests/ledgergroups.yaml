@@ -830,29 +830,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - permission
                 x-kubernetes-list-type: map
-              sealers:
-                description: The nodeIDs of the sealers.
-                items:
-                  type: string
-                maxItems: 256
-                type: array
-              votedOut:
-                description: >-
-                  The local Nodes that the group has removed although `spec.agreed.members` does
-                  not give them the role Free.
-                items:
-                  type: string
-                maxItems: 256
-                type: array
-              votedOutBy:
-                description: >-
-                  The agencies that voted for the removals in `votedOut`. An agency without a
-                  manifest here is listed by its account.
-                items:
-                  type: string
-                maxItems: 256
-                type: array
-              wishes:
+              requests:
                 description: >-
                   Requests of this namespace's agencies that have no seat, in the form that other
                   namespaces import into the external Agency.
@@ -863,7 +841,7 @@ spec:
                       description: The name of the Agency in this namespace.
                       maxLength: 40
                       type: string
-                    wishes:
+                    requests:
                       description: The requested roles and seat, signed by the agency.
                       properties:
                         attestation:
@@ -958,13 +936,35 @@ spec:
                       type: object
                   required:
                   - agency
-                  - wishes
+                  - requests
                   type: object
                 maxItems: 256
                 type: array
                 x-kubernetes-list-map-keys:
                 - agency
                 x-kubernetes-list-type: map
+              sealers:
+                description: The nodeIDs of the sealers.
+                items:
+                  type: string
+                maxItems: 256
+                type: array
+              votedOut:
+                description: >-
+                  The local Nodes that the group has removed although `spec.agreed.members` does
+                  not give them the role Free.
+                items:
+                  type: string
+                maxItems: 256
+                type: array
+              votedOutBy:
+                description: >-
+                  The agencies that voted for the removals in `votedOut`. An agency without a
+                  manifest here is listed by its account.
+                items:
+                  type: string
+                maxItems: 256
+                type: array
             type: object
         required:
         - spec

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use althing_cli::vote::NamespaceIndex;
-use althing_crds::v1alpha1::SignedWishes;
-use althing_operator::controller::attestation::check_wishes;
+use althing_crds::v1alpha1::SignedRequests;
+use althing_operator::controller::attestation::check_requests;
 use althing_operator::governance::{AgencyRequest, requested_entries};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
@@ -55,22 +55,27 @@ fn requested_changes(
 ) -> BTreeMap<GroupName, Vec<AgencyRequest>> {
     let mut all: BTreeMap<GroupName, Vec<AgencyRequest>> = BTreeMap::new();
     for (name, agency) in &manifests.agencies {
-        let travelled = agency.status.as_ref().map(|it| &it.wishes).filter(|it| !it.is_empty());
-        let written = agency.spec.external.as_ref().map(|external| &external.wishes);
-        let wishes = travelled.or(written).into_iter().flatten();
+        let gossiped = agency
+            .status
+            .as_ref()
+            .map(|it| &it.requests)
+            .filter(|it| !it.is_empty());
+        let written = agency.spec.external.as_ref().map(|external| &external.requests);
+        let requests = gossiped.or(written).into_iter().flatten();
         // Uses the certificate that the operator accepted; the one in the spec is not verified.
         let key = agency
             .status
             .as_ref()
             .and_then(|status| first(status.certificate.as_deref()?).ok()?.key());
         let owner = |node: &str| Some(manifests.nodes.get(node)?.spec.agency.as_str());
-        let is_valid =
-            |wishes: &&SignedWishes| check_wishes(name.as_str(), std::slice::from_ref(*wishes), key, owner).is_ok();
-        for wishes in wishes.filter(is_valid) {
-            let Ok(group) = GroupName::new(wishes.group.as_str()) else {
+        let is_valid = |requests: &&SignedRequests| {
+            check_requests(name.as_str(), std::slice::from_ref(*requests), key, owner).is_ok()
+        };
+        for requests in requests.filter(is_valid) {
+            let Ok(group) = GroupName::new(requests.group.as_str()) else {
                 continue;
             };
-            let entries = requested_entries(name, wishes, nodes, accounts).into_iter();
+            let entries = requested_entries(name, requests, nodes, accounts).into_iter();
             all.entry(group).or_default().extend(entries.map(|entry| AgencyRequest {
                 agency: name.clone(),
                 entry,

@@ -3,7 +3,7 @@
 use althing_cli::status::{Answer, Answers};
 use althing_cli::terminal::output;
 use althing_kubernetes::leader::LEASE;
-use althing_kubernetes::mark;
+use althing_kubernetes::namespace_claim;
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::Namespace;
 use althing_operator::severity::Concern;
@@ -60,20 +60,22 @@ pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
     is_current
 }
 
-/// Reads the namespace's mark, and the Lease in the namespace that it names.
+/// Reads the namespace's claim, and the Lease in the namespace that it names.
 pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus {
     let mut data = match Api::<ConfigMap>::namespaced(client.clone(), namespace)
-        .get(mark::NAME)
+        .get(namespace_claim::NAME)
         .await
     {
         Ok(found) => found.data.unwrap_or_default(),
         Err(error) => return OperatorStatus::Unknown(describe_api_error(&error)),
     };
-    let named = data.remove(mark::KEY).unwrap_or_default();
-    let refusal = data.get(mark::REFUSAL).map(|why| why.replace(char::is_control, " "));
+    let named = data.remove(namespace_claim::KEY).unwrap_or_default();
+    let refusal = data
+        .get(namespace_claim::REFUSAL)
+        .map(|why| why.replace(char::is_control, " "));
     let no_namespace = OperatorStatus::Absent(format!(
         "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
-        mark::NAME
+        namespace_claim::NAME
     ));
     let Ok(home) = Namespace::new(named.trim()) else {
         return no_namespace;
@@ -110,7 +112,7 @@ fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
 pub(crate) fn advice(namespace: &str) -> String {
     format!(
         "see kubectl get pods -A -l app.kubernetes.io/name=althing-operator; if it has moved: {}",
-        mark::handover_command(namespace, "NAMESPACE")
+        namespace_claim::handover_command(namespace, "NAMESPACE")
     )
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::API_VERSION;
-use althing_crds::v1alpha1::{Agency, Group, MemberRole, Node, NodeSpec, SignedGenesis, SignedWishes};
+use althing_crds::v1alpha1::{Agency, Group, MemberRole, Node, NodeSpec, SignedGenesis, SignedRequests};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{GroupName, NodeName};
 use anyhow::{Context, ensure};
@@ -152,7 +152,7 @@ pub fn documents(
     for (name, agency) in own_agencies(manifests, args) {
         let external = external_agency(name, agency).map(|mut external| {
             external.genesis = signed_genesis(manifests, args, name, genesis, notes);
-            external.wishes = signed_wishes(manifests, args, name);
+            external.requests = signed_requests(manifests, args, name);
             external
         });
         match external {
@@ -225,12 +225,12 @@ fn signed_genesis(
 }
 
 /// The agency's signed change requests for the groups of this export.
-fn signed_wishes(manifests: &NamespaceManifests, args: &ExportArgs, agency: &str) -> Vec<SignedWishes> {
+fn signed_requests(manifests: &NamespaceManifests, args: &ExportArgs, agency: &str) -> Vec<SignedRequests> {
     let groups = signed_groups(manifests, args);
     let of_group = |group: &Group| {
-        let mut wishes = group.status.iter().flat_map(|status| &status.wishes);
-        let found = wishes.find(|wishes| wishes.agency == agency);
-        found.map(|found| found.wishes.clone())
+        let mut requests = group.status.iter().flat_map(|status| &status.requests);
+        let found = requests.find(|requests| requests.agency == agency);
+        found.map(|found| found.requests.clone())
     };
     groups.filter_map(|(_, group)| of_group(group)).collect()
 }

@@ -31,7 +31,7 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
         governance_account: status.governance_account.clone(),
         trust: status.trust.clone(),
         genesis: vec![],
-        wishes: vec![],
+        requests: vec![],
     };
     if external.certificate.is_none() {
         return match external.certificate_signing_request {

@@ -1,10 +1,10 @@
 //! Lists the contents of a bundle and checks their consistency, without a cluster.
 
 use alloy_primitives::keccak256;
-use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedWishes};
+use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
 use althing_operator::accounts;
 use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::name::Namespace;
 use althing_operator::pki::inspect::{first, verify_issued_by};
@@ -128,9 +128,9 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
             &format!("{} (SHA-256 of the set of chain certificates)", trust.certificates),
         );
     }
-    external.wishes.iter().for_each(|wishes| report.wishes(wishes));
+    external.requests.iter().for_each(|requests| report.requests(requests));
     let owner = |node: &str| Some(manifests.nodes.get(node)?.spec.agency.as_str());
-    if let Err(hold) = check_wishes(name, &external.wishes, key, owner) {
+    if let Err(hold) = check_requests(name, &external.requests, key, owner) {
         report.add_obstacle(hold);
     }
     report
@@ -284,11 +284,17 @@ impl ObjectReport {
         }
     }
 
-    fn wishes(&mut self, wishes: &SignedWishes) {
-        let members = wishes.members.iter();
-        let members = members.map(|it| format!("{}: {} as {:?}, change {}", wishes.group, it.node, it.role, it.change));
-        let seat = wishes.seat.iter();
-        let seat = seat.map(|it| format!("{}: a seat of weight {}, change {}", wishes.group, it.weight, it.change));
+    fn requests(&mut self, requests: &SignedRequests) {
+        let members = requests.members.iter();
+        let members =
+            members.map(|it| format!("{}: {} as {:?}, change {}", requests.group, it.node, it.role, it.change));
+        let seat = requests.seat.iter();
+        let seat = seat.map(|it| {
+            format!(
+                "{}: a seat of weight {}, change {}",
+                requests.group, it.weight, it.change
+            )
+        });
         let lines: Vec<String> = members.chain(seat).collect();
         lines.iter().for_each(|line| self.add_fact("asks for", line));
     }

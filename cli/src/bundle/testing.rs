@@ -60,7 +60,7 @@ impl SignedManifests {
                 attestation: None,
                 trust: None,
                 genesis: vec![],
-                wishes: vec![],
+                requests: vec![],
             };
             let statement = Statement::agency(name.as_str(), &agency.spec.consortium, &external);
             status.attestation = Some(sign(&statement));

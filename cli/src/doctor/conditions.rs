@@ -143,7 +143,7 @@ mod tests {
                 let status = json!({"object": {"group": "group-1"}, "conditions": [condition], "facts": {}});
                 let found = examine(&scene, &[serde_json::from_value(status).unwrap()], &[]);
                 let is_asked_for = kind == ConditionType::Suspended || reason == Reason::Suspended;
-                if truth != kind.when_well()
+                if truth != kind.when_healthy()
                     && !is_asked_for
                     && (kind == ConditionType::Stalled || !is_measured(reason))
                 {

@@ -216,10 +216,10 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
     let of_group = found.status.clone().unwrap_or_default();
     let signed = of_group.attestations.into_iter().find(|it| it.agency == name.as_str());
     let signed = signed.with_context(|| format!("the genesis of Group/{group} is not signed yet"))?;
-    let wishes: Vec<_> = of_group.wishes.into_iter().map(|it| it.wishes).collect();
+    let requests: Vec<_> = of_group.requests.into_iter().map(|it| it.requests).collect();
     let asked = found.spec.agreed.as_ref().filter(|it| !it.committee.is_empty());
     ensure!(
-        asked.is_none_or(|asked| wishes.iter().any(|it| it.members.len() >= asked.members.len())),
+        asked.is_none_or(|asked| requests.iter().any(|it| it.members.len() >= asked.members.len())),
         "the request for a seat in Group/{group} is not signed yet"
     );
     let external = ExternalAgency {
@@ -235,7 +235,7 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
             checkpoint: signed.checkpoint,
             attestation: signed.attestation,
         }],
-        wishes,
+        requests,
     };
     let statement = Statement::agency(name.as_str(), &agency.spec.consortium, &external);
     let is_signed = check(FIELD, external.attestation.as_ref(), &statement, before).is_ok();

@@ -1,6 +1,6 @@
 //! A seat's part when an agency joins a running group: its signed request becomes entries of `spec.agreed`. Pure.
 
-use althing_crds::v1alpha1::{Agency, AgreedMember, MemberRole, WishedSeat};
+use althing_crds::v1alpha1::{Agency, AgreedMember, MemberRole, RequestedSeat};
 use althing_operator::manifest::NamespaceManifests;
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
@@ -12,31 +12,31 @@ use super::view::View;
 
 /// An agency's request to one group.
 #[derive(Clone)]
-pub(super) struct Wishes {
+pub(super) struct Requests {
     pub(super) group: String,
     pub(super) members: Vec<AgreedMember>,
-    pub(super) seat: Option<WishedSeat>,
+    pub(super) seat: Option<RequestedSeat>,
 }
 
 /// A request, and the bundle that brought it unless the manifests have it.
 pub(super) struct Asked {
     agency: Agency,
     bundle: Option<NamespaceManifests>,
-    wishes: Vec<Wishes>,
+    requests: Vec<Requests>,
 }
 
 /// Fails until the agency's request is here.
 pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
     let name = &args.agency;
     let of = |agency: &Agency, bundle: Option<&NamespaceManifests>| {
-        let signed = &agency.spec.external.as_ref()?.wishes;
+        let signed = &agency.spec.external.as_ref()?.requests;
         let nodes = bundle.into_iter().flat_map(|it| it.nodes.values());
         let ids: Vec<_> = nodes
             .filter_map(|it| it.spec.external.as_ref()?.node_id.as_ref())
             .collect();
         let groups = view.known.groups.iter();
         let groups = groups.filter(|(group, _)| args.group.as_ref().is_none_or(|it| it == *group));
-        let wishes = groups.filter_map(|(group, object)| {
+        let requests = groups.filter_map(|(group, object)| {
             let found = signed.iter().find(|it| it.group == group.as_str());
             // The other seats were enough, and a request that has passed is no longer made. The agency is still to be known here.
             let mut members = object
@@ -44,17 +44,17 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
                 .iter()
                 .flat_map(|it| it.sealers.iter().chain(&it.observers));
             let has_passed = signed.is_empty() && members.any(|it| ids.contains(&it));
-            (found.is_some() || has_passed).then(|| Wishes {
+            (found.is_some() || has_passed).then(|| Requests {
                 group: group.to_string(),
                 members: found.map(|it| it.members.clone()).unwrap_or_default(),
                 seat: found.and_then(|it| it.seat),
             })
         });
-        let wishes: Vec<_> = wishes.collect();
-        (!wishes.is_empty()).then(|| Asked {
+        let requests: Vec<_> = requests.collect();
+        (!requests.is_empty()).then(|| Asked {
             agency: agency.clone(),
             bundle: bundle.cloned(),
-            wishes,
+            requests,
         })
     };
     let received = view.checked_facts(&view.received_from(name.as_str()));
@@ -73,7 +73,7 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
 }
 
 /// The folder with the request declared, and the request.
-pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Wishes)> {
+pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Requests)> {
     let name = &args.agency;
     match &args.phrase {
         Some(phrase) => ensure!(
@@ -86,8 +86,8 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
             "{name} is new to you: call it, and give the phrase that it reads out to --phrase"
         ),
     }
-    let [wishes] = asked.wishes.as_slice() else {
-        let groups: Vec<_> = asked.wishes.iter().map(|it| it.group.as_str()).collect();
+    let [requests] = asked.requests.as_slice() else {
+        let groups: Vec<_> = asked.requests.iter().map(|it| it.group.as_str()).collect();
         bail!("which group? --group one of {}", groups.join(", "));
     };
     let mut folder = view.folder.clone();
@@ -95,7 +95,7 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
         folder.take(bundle)?;
     }
     let known = view.with(folder.clone())?.known;
-    for member in &wishes.members {
+    for member in &requests.members {
         let is_its = known
             .nodes
             .get(member.node.as_str())
@@ -106,18 +106,22 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
             member.node
         );
     }
-    let sealers = wishes.members.iter().filter(|it| it.role == MemberRole::Sealer).count();
-    let weight = wishes.seat.map_or(0, |it| it.weight);
+    let sealers = requests
+        .members
+        .iter()
+        .filter(|it| it.role == MemberRole::Sealer)
+        .count();
+    let weight = requests.seat.map_or(0, |it| it.weight);
     ensure!(
         args.allow_more || (sealers <= view.own_nodes().len().max(1) && weight <= 1),
         "{name} asks for {sealers} sealers and a seat of weight {weight}: more sealers than you have nodes, or more weight than 1. If you \
          agree, add --allow-more"
     );
-    let members: Vec<_> = wishes.members.iter().map(|it| json!(it)).collect();
-    let seat = wishes
+    let members: Vec<_> = requests.members.iter().map(|it| json!(it)).collect();
+    let seat = requests
         .seat
         .map(|it| json!({"agency": name, "weight": it.weight, "change": it.change}));
-    let group = ("Group", wishes.group.as_str());
+    let group = ("Group", requests.group.as_str());
     for (list, key, entries) in [
         ("members", "node", members),
         ("committee", "agency", Vec::from_iter(seat)),
@@ -136,13 +140,17 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
         }
         folder.merge(group, &["spec", "agreed", list], key, &entries)?;
     }
-    Ok((folder, wishes.clone()))
+    Ok((folder, requests.clone()))
 }
 
 /// Fails until the operator has accepted the agency and the nodes that it asks for.
-pub(super) fn check_accepted(view: &View, args: &ApproveArgs, wishes: &Wishes) -> anyhow::Result<()> {
-    let applied = view.applied.groups.get(wishes.group.as_str()).map(|it| &it.spec.agreed);
-    let declared = view.known.groups.get(wishes.group.as_str()).map(|it| &it.spec.agreed);
+pub(super) fn check_accepted(view: &View, args: &ApproveArgs, requests: &Requests) -> anyhow::Result<()> {
+    let applied = view
+        .applied
+        .groups
+        .get(requests.group.as_str())
+        .map(|it| &it.spec.agreed);
+    let declared = view.known.groups.get(requests.group.as_str()).map(|it| &it.spec.agreed);
     let has_all = applied.zip(declared).is_some_and(|(applied, declared)| {
         let applied = applied.clone().unwrap_or_default();
         let declared = declared.clone().unwrap_or_default();
@@ -151,9 +159,9 @@ pub(super) fn check_accepted(view: &View, args: &ApproveArgs, wishes: &Wishes) -
     });
     has_all
         .then_some(())
-        .with_context(|| format!("Group/{} is not applied yet", wishes.group))?;
+        .with_context(|| format!("Group/{} is not applied yet", requests.group))?;
     view.check_ready("Agency", args.agency.as_str())?;
-    wishes
+    requests
         .members
         .iter()
         .try_for_each(|it| view.check_ready("Node", &it.node))

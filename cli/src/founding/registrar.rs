@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Consortium, Trust};
-use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
 use althing_operator::controller::claims::Claims;
 use althing_operator::controller::edition;
 use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
@@ -147,7 +147,7 @@ fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>>
         let mut is_certified = false;
         for object in objects.iter_mut().filter(|it| it["kind"] == "Agency") {
             let external = object["spec"]["external"].as_object_mut().context("no facts")?;
-            external.remove("wishes");
+            external.remove("requests");
             if let Some(Value::Array(signed)) = external.get_mut("genesis") {
                 signed.retain(|it| it["group"] == group.as_str());
             }
@@ -253,7 +253,7 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
     .map_err(error_of)?;
     check_genesis(&external.genesis, key).map_err(error_of)?;
     let owner = |node: &str| Some(view.known.nodes.get(node)?.spec.agency.as_str());
-    check_wishes(name.as_str(), &external.wishes, key, owner).map_err(error_of)?;
+    check_requests(name.as_str(), &external.requests, key, owner).map_err(error_of)?;
     for (node, object) in &facts.nodes {
         let external = object
             .spec

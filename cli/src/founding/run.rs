@@ -387,18 +387,23 @@ impl<S: Site> Session<'_, S> {
         self.view().await?.consortium()?;
         self.senders = vec![args.agency.clone()];
         let (view, asked) = self.until(|view| approve::asked(view, args)).await?;
-        let (folder, wishes) = approve::approve(&view, &asked, args)?;
-        let members = wishes.members.iter().map(|it| format!("{} as {:?}", it.node, it.role));
-        let seat = wishes
+        let (folder, requests) = approve::approve(&view, &asked, args)?;
+        let members = requests
+            .members
+            .iter()
+            .map(|it| format!("{} as {:?}", it.node, it.role));
+        let seat = requests
             .seat
             .map(|it| format!("a seat of weight {} for {}", it.weight, args.agency));
         let declared: Vec<_> = members.chain(seat).collect();
         if !declared.is_empty() {
-            self.note(format!("You declare in {}: {}.", wishes.group, declared.join(", ")));
+            self.note(format!("You declare in {}: {}.", requests.group, declared.join(", ")));
         }
         self.commit(&view, folder, false).await?;
-        let (view, ()) = self.until(|view| approve::check_accepted(view, args, &wishes)).await?;
-        let mut missing = Box::pin(self.vote(&args.agency, &wishes)).await?;
+        let (view, ()) = self
+            .until(|view| approve::check_accepted(view, args, &requests))
+            .await?;
+        let mut missing = Box::pin(self.vote(&args.agency, &requests)).await?;
         missing.sort();
         missing.dedup();
         if missing.is_empty() {
@@ -412,22 +417,22 @@ impl<S: Site> Session<'_, S> {
     }
 
     /// Casts the own votes that are missing, and returns the seats that have yet to vote.
-    async fn vote(&self, agency: &AgencyName, wishes: &approve::Wishes) -> anyhow::Result<Vec<String>> {
+    async fn vote(&self, agency: &AgencyName, requests: &approve::Requests) -> anyhow::Result<Vec<String>> {
         let lookout = self.site.lookout().await?;
         let started = Instant::now();
         let is_asked = |it: &&Approval| {
             let is_subject =
-                it.subject == agency.as_str() || wishes.members.iter().any(|member| member.node == it.subject);
-            it.group.as_str() == wishes.group && it.declared && is_subject
+                it.subject == agency.as_str() || requests.members.iter().any(|member| member.node == it.subject);
+            it.group.as_str() == requests.group && it.declared && is_subject
         };
         loop {
             let scene = lookout.glance().await?;
-            let is_it = |name: &GroupName| name.as_str() == wishes.group;
+            let is_it = |name: &GroupName| name.as_str() == requests.group;
             let group = scene.groups.iter().find(|it| it.name.as_ref().is_some_and(is_it));
             let open = || scene.approvals.iter().filter(is_asked);
             let why = match open().find_map(|it| Some((it, it.may_vote.first()?))) {
                 _ if group.is_none_or(|it| it.chain.is_none()) => {
-                    format!("no node gives the state of {}", wishes.group)
+                    format!("no node gives the state of {}", requests.group)
                 }
                 None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
                 // The operator may cast the same vote at this moment, so a failure is looked at again.

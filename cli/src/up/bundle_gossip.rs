@@ -44,7 +44,7 @@ pub(super) async fn exchange(
         }
         answers.push(answer);
     }
-    Ok(exchange.heard(answers))
+    Ok(exchange.received(answers))
 }
 
 /// The groups whose genesis a plan records.

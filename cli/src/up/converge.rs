@@ -88,7 +88,7 @@ pub(super) async fn converge(
     let mut refused = BTreeSet::new();
     let mut copies = vec![];
     let mut routine = Routine::default();
-    let mut heard = BTreeMap::<_, Received>::new();
+    let mut received = BTreeMap::<_, Received>::new();
     let mut founded = vec![];
     let mut repeats = 0;
     let mut is_upgrade = false;
@@ -97,10 +97,10 @@ pub(super) async fn converge(
         let mut has_new_records = false;
         for namespace in manifests.namespaces.values() {
             let stored = view.bundles(&namespace.namespace)?;
-            let heard = heard.entry(&namespace.namespace).or_default();
-            *heard = bundle_gossip::exchange(&view, namespace, heard, &mut refused, progress).await?;
+            let received = received.entry(&namespace.namespace).or_default();
+            *received = bundle_gossip::exchange(&view, namespace, received, &mut refused, progress).await?;
             let reports = LocalReports {
-                heard: heard.clone(),
+                received: received.clone(),
                 chains: chain::fetch_chains(&view, &namespace.namespace).await?,
                 nodes: chain::fetch_reports(&view, &namespace.namespace).await?,
             };
@@ -139,7 +139,7 @@ pub(super) async fn converge(
                 .any(|it| matches!(it.verdict, Verdict::Blocked { rule, .. } if rule == wanted))
         };
         let is_stopped = waits_for(Rule::UpgradeStopped);
-        let is_on_trial = waits_for(Rule::NewImageProvenFirst);
+        let awaits_canary = waits_for(Rule::NewImageProvenFirst);
         let (blocked, needs_pause) = blocked(disruptions.map(|it| (&it.node, &it.verdict)));
         if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
             rounds_with_steps += 1;
@@ -195,8 +195,8 @@ pub(super) async fn converge(
         // A refused store is no reason to wait, but may be why others do.
         let waits = [blocked, passing, waiting_for(&plans, &[Reason::StoreRefused])].concat();
         let timeout = timeout
-            + if is_on_trial {
-                edge.trial().unsigned_abs()
+            + if awaits_canary {
+                edge.canary_period().unsigned_abs()
             } else {
                 Duration::ZERO
             };
@@ -212,7 +212,7 @@ pub(super) async fn converge(
     }
 }
 
-/// A warning about nodes that start with a new program. They had no process, so there is no turn and no trial.
+/// A warning about nodes that start with a new program. They had no process, so there is no turn and no canary period.
 fn untried_starts(plan: &NamespacePlan) -> Option<String> {
     let nodes = plan.steps.iter().filter_map(|step| {
         let Step::StartProcess(process) = step else { return None };
@@ -224,7 +224,7 @@ fn untried_starts(plan: &NamespacePlan) -> Option<String> {
     });
     let nodes = nodes.collect::<Vec<_>>().join(", ");
     (!nodes.is_empty())
-        .then(|| format!("warning: the node's program has changed, and was started without a trial on {nodes}"))
+        .then(|| format!("warning: the node's program has changed, and was started without a canary period on {nodes}"))
 }
 
 /// Sends the votes of the plans, and describes those that are not committed yet.

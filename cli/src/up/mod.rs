@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 use althing_operator::manifest::Manifests;
-use althing_operator::plan::disruption::TRIAL_SECONDS;
+use althing_operator::plan::disruption::CANARY_SECONDS;
 use clap::Args;
 use jiff::SignedDuration;
 
@@ -48,8 +48,8 @@ pub(crate) struct Options {
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
     /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if it ends there
-    #[arg(long, value_name = "SECONDS", env = "ALTHING_TRIAL_SECONDS", default_value_t = TRIAL_SECONDS)]
-    trial_seconds: u32,
+    #[arg(long, value_name = "SECONDS", env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
+    canary_seconds: u32,
     /// Renew certificates even if the clock has jumped since the last run
     #[arg(long)]
     accept_clock: bool,
@@ -59,7 +59,7 @@ pub(crate) struct Options {
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
     settings.port_offset = options.port_offset;
-    settings.trial = SignedDuration::from_secs(options.trial_seconds.into());
+    settings.canary_period = SignedDuration::from_secs(options.canary_seconds.into());
     let view = LocalView::new(&settings.state);
     let path = options.file.clone().map_or_else(|| source::only(&view), Ok)?;
     let manifests = manifests::read_whole(&path)?;

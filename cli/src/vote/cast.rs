@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use althing_governance::{Ballot, Governance};
-use althing_operator::governance::{Act, Call, rpc, wish_text};
+use althing_operator::governance::{Act, Call, change_request_text, rpc};
 use althing_operator::name::AgencyName;
 use althing_operator::transaction::ChainTarget;
 use althing_types::Address;
@@ -36,7 +36,7 @@ impl Outcome {
         let name = &approval.subject;
         match (self, &approval.ballot) {
             (Self::Recorded { votes, needed }, _) => format!("recorded: {votes} of {needed} votes for it"),
-            (Self::Passed, Some(ballot)) => format!("passed: {}", wish_text(name, &ballot.request)),
+            (Self::Passed, Some(ballot)) => format!("passed: {}", change_request_text(name, &ballot.request)),
             (Self::Passed, None) => "passed".to_owned(),
             (Self::Overtaken, _) => format!("another change of {name} passed first"),
         }

@@ -125,7 +125,7 @@ pub struct ExternalAgency {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
-    pub wishes: Vec<SignedWishes>,
+    pub requests: Vec<SignedRequests>,
 }
 
 /// The chain certificates that all running nodes of an agency report as trusted and presented.
@@ -143,7 +143,7 @@ pub struct AgencyTrust {
 /// An agency's requests to one group: roles for its nodes, or a committee seat for itself.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-pub struct SignedWishes {
+pub struct SignedRequests {
     /// The name of the Group.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub group: String,
@@ -154,7 +154,7 @@ pub struct SignedWishes {
     pub members: Vec<AgreedMember>,
     /// The requested committee seat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seat: Option<WishedSeat>,
+    pub seat: Option<RequestedSeat>,
     /// The agency's signature over these requests.
     pub attestation: Attestation,
 }
@@ -162,7 +162,7 @@ pub struct SignedWishes {
 /// The committee seat that an agency requests.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-pub struct WishedSeat {
+pub struct RequestedSeat {
     /// Voting weight of the requested committee seat.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub weight: i32,
@@ -240,14 +240,14 @@ pub struct AgencyStatus {
     /// The agency's signature over its public data. For an external agency, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// The number of the agency's newest travelling bundle: the one that was signed here, or for an external agency received from peers.
+    /// The number of the agency's newest gossiped bundle: the one that was signed here, or for an external agency received from peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,
     /// For an external agency: where its newest facts came from. For a local one: `Peers` if its certificate is newer than `spec.certificate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<FactSource>,
-    /// For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.wishes`.
+    /// For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.requests`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
-    pub wishes: Vec<SignedWishes>,
+    pub requests: Vec<SignedRequests>,
 }

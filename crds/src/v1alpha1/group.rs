@@ -7,7 +7,7 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::agency::SignedWishes;
+use super::agency::SignedRequests;
 use super::common::Attestation;
 use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
@@ -535,18 +535,18 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
-    pub wishes: Vec<AgencyWishes>,
+    pub requests: Vec<AgencyRequests>,
 }
 
 /// The requests that one agency of this namespace makes to a group.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
-pub struct AgencyWishes {
+pub struct AgencyRequests {
     /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
     /// The requested roles and seat, signed by the agency.
-    pub wishes: SignedWishes,
+    pub requests: SignedRequests,
 }
 
 /// A local agency's signature over a group's genesis hash.

@@ -18,7 +18,8 @@ mod template;
 mod timestamp;
 
 pub use agency::{
-    Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, SignedGenesis, SignedWishes, WishedSeat,
+    Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
+    SignedRequests,
 };
 pub use backup::NodeBackup;
 pub use bridge::{
@@ -32,7 +33,7 @@ pub use consortium::{
 };
 pub use genesis_account::GenesisAccount;
 pub use group::{
-    AgencyWishes, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
+    AgencyRequests, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
     GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupService,
     GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };

@@ -321,7 +321,7 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub image: Option<String>,
-    /// The image before the last upgrade. The node goes back to it without a trial.
+    /// The image before the last upgrade. The node goes back to it without a canary period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub previous_image: Option<String>,

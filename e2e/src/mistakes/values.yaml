@@ -39,9 +39,9 @@ around:
     "trust.waivers[]": {agency: agency-b, until: "2030-01-01T00:00:00Z"}
   Agency:
     "external.genesis[]": {group: group-1, hash: &hash "0x2222222222222222222222222222222222222222222222222222222222222222", attestation: &attestation {sequence: 9, signature: &signature bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}}
-    "external.wishes[]": {group: group-1, attestation: *attestation}
-    "external.wishes[].members[]": {node: node-b, role: Observer, change: 1}
-    "external.wishes[].seat": {weight: 1, change: 1}
+    "external.requests[]": {group: group-1, attestation: *attestation}
+    "external.requests[].members[]": {node: node-b, role: Observer, change: 1}
+    "external.requests[].seat": {weight: 1, change: 1}
     external.trust: {certificates: *hash, issuer: *hash}
   Group:
     "agreed.members[]": {node: node-4, role: Observer, change: 1}
@@ -147,15 +147,15 @@ values:
     external.governanceAccount: {usual: "0x5555555555555555555555555555555555555555", others: "$agency/agency-a/status/governanceAccount"}
     external.trust.certificates: {wrong: *hash}
     external.trust.issuer: {wrong: *hash}
-    "external.wishes[].attestation.sequence": {usual: 2}
-    "external.wishes[].attestation.signature": {wrong: *signature}
-    "external.wishes[].group": {wrong: nothing, others: group-2}
-    "external.wishes[].members[].change": {usual: 1, large: 99}
-    "external.wishes[].members[].force": {usual: true}
-    "external.wishes[].members[].node": {wrong: nobody, others: node-0}
-    "external.wishes[].members[].role": {usual: Sealer}
-    "external.wishes[].seat.change": {usual: 1, large: 99}
-    "external.wishes[].seat.weight": {usual: 1, large: 1000000}
+    "external.requests[].attestation.sequence": {usual: 2}
+    "external.requests[].attestation.signature": {wrong: *signature}
+    "external.requests[].group": {wrong: nothing, others: group-2}
+    "external.requests[].members[].change": {usual: 1, large: 99}
+    "external.requests[].members[].force": {usual: true}
+    "external.requests[].members[].node": {wrong: nobody, others: node-0}
+    "external.requests[].members[].role": {usual: Sealer}
+    "external.requests[].seat.change": {usual: 1, large: 99}
+    "external.requests[].seat.weight": {usual: 1, large: 1000000}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}

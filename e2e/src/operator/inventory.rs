@@ -25,7 +25,7 @@ const KINDS: [&str; 13] = [
     "poddisruptionbudgets",
     "networkpolicies",
 ];
-/// The objects that the cluster and the case put into every namespace, and the mark that names the case's operator.
+/// The objects that the cluster and the case put into every namespace, and the claim that names the case's operator.
 const GIVEN: [&str; 4] = [
     "ConfigMap/althing.operator",
     "ConfigMap/kube-root-ca.crt",

@@ -69,8 +69,8 @@ impl Operator {
             .env("ALTHING_LOG", "info,althing_kubernetes=debug")
             // Cases about wrong images need the kubelet to see them.
             .env("ALTHING_ALLOWED_IMAGES", "*")
-            // Only the cases about trials wait for one.
-            .env("ALTHING_TRIAL_SECONDS", "0")
+            // Only the cases about the canary period wait for one.
+            .env("ALTHING_CANARY_SECONDS", "0")
             .env("POD_NAMESPACE", case.namespace())
             .env("POD_NAME", replica)
             .envs(options.environment)

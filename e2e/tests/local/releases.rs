@@ -50,7 +50,7 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
     let clients = nodes.iter().map(|it| it.rpc(1)).collect::<anyhow::Result<Vec<_>>>()?;
     let rpc = &clients[1];
     let next = binary("althing-node-next")?;
-    let next = ["--node-binary", &next.to_string_lossy(), "--trial-seconds", "1"];
+    let next = ["--node-binary", &next.to_string_lossy(), "--canary-seconds", "1"];
     let accounts = vec![consortium.account("a", rpc).await?, consortium.account("b", rpc).await?];
     let load = Load::start(accounts, &clients);
     goes_on(&load).await?;
@@ -61,7 +61,7 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
         logs(node, "peer_protocol=15").await?;
     }
     goes_on(&load).await?;
-    consortium.up_with(&["--trial-seconds", "1"]).await?;
+    consortium.up_with(&["--canary-seconds", "1"]).await?;
     goes_on(&load).await?;
 
     // All are back on the old program, so the vote waits.

@@ -34,7 +34,7 @@ async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Resul
     let next = consortium.scratch().canonicalize()?.join("althing-node");
     release(&next)?;
     let path = next.to_string_lossy();
-    let options = |seconds| ["--node-binary", &path, "--trial-seconds", seconds];
+    let options = |seconds| ["--node-binary", &path, "--canary-seconds", seconds];
 
     let log = consortium.scratch().join("up.log");
     let output = std::fs::File::create(&log)?;
@@ -45,8 +45,8 @@ async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Resul
         .kill_on_drop(true)
         .spawn()?;
     // A node that ends before `up` has seen it start causes another error.
-    until("the trial begins", SOON, || async {
-        std::fs::read_to_string(&log).is_ok_and(|it| it.contains("is on trial"))
+    until("the canary period begins", SOON, || async {
+        std::fs::read_to_string(&log).is_ok_and(|it| it.contains("runs on the canary"))
     })
     .await?;
     let first = running(&consortium, &next);
@@ -67,9 +67,9 @@ async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Resul
     let status = consortium.althing()?.arg("status").output().await?;
     assert_eq!(String::from_utf8(status.stdout)?.matches("althing-node@").count(), 2);
 
-    // The way back has no trial, and restarts only the node that had the new program.
+    // The way back has no canary period, and restarts only the node that had the new program.
     let before = consortium.members()?;
-    consortium.up_with(&["--trial-seconds", "600"]).await?;
+    consortium.up_with(&["--canary-seconds", "600"]).await?;
     let mut restarted = consortium.members()?;
     restarted.retain(|now| before.iter().all(|it| it.pid != now.pid));
     assert_eq!((restarted.len(), running(&consortium, &next).len()), (1, 0));

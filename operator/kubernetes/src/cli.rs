@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use althing_operator::plan::disruption::TRIAL_SECONDS;
+use althing_operator::plan::disruption::CANARY_SECONDS;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 /// The Althing operator: manifests of consortiums, agencies, groups, nodes and bridges become running ledgers.
@@ -38,8 +38,8 @@ pub struct RunArguments {
     #[arg(long, env = "ALTHING_BRIDGE_IMAGE", default_value = concat!("localhost/althing/bridge:", env!("CARGO_PKG_VERSION")))]
     pub bridge_image: String,
     /// Seconds for which one node runs a new image before a second gets it. With 0, an upgrade does not stop at a restart either.
-    #[arg(long, env = "ALTHING_TRIAL_SECONDS", default_value_t = TRIAL_SECONDS)]
-    pub trial_seconds: u32,
+    #[arg(long, env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
+    pub canary_seconds: u32,
     /// Mebibytes of JSON that the watched objects of one namespace may have. A namespace with more is not reconciled.
     #[arg(long, env = "ALTHING_NAMESPACE_MIB", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..))]
     pub namespace_mib: u16,

@@ -66,7 +66,7 @@ pub mod label {
 pub mod annotation {
     /// On a node's pods: what the pod runs with, as JSON ([`crate::lower::PodProcess`]).
     pub const PROCESS: &str = "althing.dev/process";
-    /// On a node's ConfigMap and StatefulSet: the image that the node ran well last. It stays when the operator's default moves on, and when an image is taken
+    /// On a node's ConfigMap and StatefulSet: the image that the node last ran successfully. It stays when the operator's default moves on, and when an image is taken
     /// out of the manifest.
     pub const IMAGE: &str = "althing.dev/image";
     /// On children: the keys of the labels and annotations from `spec.template`, as JSON, to distinguish them from those of others.
@@ -101,7 +101,7 @@ pub const GENESIS_FILE: &str = "genesis.json";
 pub const ATTESTATIONS_FILE: &str = "attestations.json";
 /// The key under which a ConfigMap holds the spec that was accepted last.
 pub const SPEC_FILE: &str = "spec.json";
-/// The key under which a ConfigMap holds the record of an agency's travelling bundle.
+/// The key under which a ConfigMap holds the record of an agency's gossiped bundle.
 pub const BUNDLE_FILE: &str = "bundle.json";
 /// Ends the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
@@ -126,7 +126,7 @@ pub fn accepted(object: &ObjectRef) -> String {
     format!("{}.{}.accepted", object.kind().to_ascii_lowercase(), object.name())
 }
 
-/// The ConfigMap with the record of an agency's travelling bundle.
+/// The ConfigMap with the record of an agency's gossiped bundle.
 pub fn bundle(agency: &AgencyName) -> String {
     format!("agency.{agency}.bundle")
 }

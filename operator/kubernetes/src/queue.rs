@@ -57,11 +57,11 @@ impl QueueState {
 
     fn next(&mut self, now: Instant) -> NextWork {
         let waiting = self.due.iter().filter(|(name, _)| !self.running.contains(*name));
-        let has_room = self
+        let has_capacity = self
             .slow_max
             .is_none_or(|most| self.running.intersection(&self.slow).count() < most);
         let first = waiting
-            .filter(|(name, _)| has_room || !self.slow.contains(*name))
+            .filter(|(name, _)| has_capacity || !self.slow.contains(*name))
             .min_by_key(|(_, due)| **due)
             .map(|(name, due)| (name.clone(), *due));
         match first {

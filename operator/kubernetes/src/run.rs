@@ -113,7 +113,7 @@ async fn work(
             bridge_image: arguments.bridge_image.clone(),
             node_image: arguments.node_image.clone(),
             allowed_images: arguments.images(),
-            trial: jiff::SignedDuration::from_secs(arguments.trial_seconds.into()),
+            canary_period: jiff::SignedDuration::from_secs(arguments.canary_seconds.into()),
             cluster_domain: arguments.cluster_domain.clone(),
             operator_namespace: arguments.pod_namespace.clone(),
             assigned_ids: arguments.assigned_ids,

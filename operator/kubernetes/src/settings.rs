@@ -13,7 +13,7 @@ pub struct Settings {
     /// The image of the agents of bridges.
     pub bridge_image: String,
     /// How long one node runs a new image before a second gets it.
-    pub trial: SignedDuration,
+    pub canary_period: SignedDuration,
     /// The DNS domain of the cluster, such as `cluster.local`.
     pub cluster_domain: String,
     /// The namespace in which the operator runs.

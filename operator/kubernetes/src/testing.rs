@@ -79,7 +79,7 @@ impl Fixture {
                 assigned_ids: false,
                 bridge_image: "localhost/althing/bridge:0.1.0".to_owned(),
                 allowed_images: vec![],
-                trial: jiff::SignedDuration::ZERO,
+                canary_period: jiff::SignedDuration::ZERO,
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
                 cluster_domain: "cluster.local".to_owned(),
                 operator_namespace: "althing-system".to_owned(),

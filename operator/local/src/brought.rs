@@ -11,7 +11,7 @@ use althing_operator::plan::Identity;
 /// Writes the keys that are missing, and the registrar's pair whenever it differs.
 pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManifests) -> Result<(), LocalError> {
     let namespace = &manifests.namespace;
-    for (identity, name) in places(manifests) {
+    for (identity, name) in key_secrets(manifests) {
         let Some(secret) = all.secrets.get(&(namespace.clone(), name.clone())) else {
             continue;
         };
@@ -47,18 +47,18 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
 }
 
 /// The identities whose keys people bring, each with the name of its Secret.
-fn places(manifests: &NamespaceManifests) -> Vec<(Identity, String)> {
-    let mut places = vec![];
+fn key_secrets(manifests: &NamespaceManifests) -> Vec<(Identity, String)> {
+    let mut key_secrets = vec![];
     for (name, consortium) in &manifests.consortiums {
         let secret = consortium.spec.registrar.as_ref().and_then(|it| it.secret_name.clone());
-        places.extend(secret.map(|secret| (Identity::first_chain_ca(name.clone()), secret)));
+        key_secrets.extend(secret.map(|secret| (Identity::first_chain_ca(name.clone()), secret)));
     }
     for (name, _) in manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none()) {
-        places.push((Identity::AgencyCa(name.clone()), format!("{name}-ca-key")));
-        places.push((Identity::Governance(name.clone()), format!("{name}-governance")));
+        key_secrets.push((Identity::AgencyCa(name.clone()), format!("{name}-ca-key")));
+        key_secrets.push((Identity::Governance(name.clone()), format!("{name}-governance")));
     }
     for (name, _) in manifests.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
-        places.push((Identity::Node(name.clone()), format!("{name}-key")));
+        key_secrets.push((Identity::Node(name.clone()), format!("{name}-key")));
     }
-    places
+    key_secrets
 }

@@ -16,7 +16,7 @@
 //!     processes/<node>.json       what was started: plan, pid, start time, boot
 //!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/, and links <node>.token
 //!     accepted.json               the specs that worked last
-//!     bundles.json                the newest travelling bundle of each agency
+//!     bundles.json                the newest gossiped bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
 //!     statuses.json               the statuses written last
 //! ```
@@ -170,7 +170,7 @@ impl Layout {
         self.namespace(namespace).join("accepted.json")
     }
 
-    /// The records of travelling bundles.
+    /// The records of gossiped bundles.
     pub fn bundles(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("bundles.json")
     }

@@ -51,7 +51,7 @@ use althing_operator::edge::{Apply, Observe, Place, WriteStatus};
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_operator::plan::disruption::TRIAL_SECONDS;
+use althing_operator::plan::disruption::CANARY_SECONDS;
 use althing_operator::plan::{NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use durable::Mode;
@@ -79,7 +79,7 @@ pub struct LocalSettings {
     /// Moves the first ports up, for a second consortium on one machine. Only of effect before the first node is placed.
     pub port_offset: u16,
     /// How long one node runs a new program before a second gets it.
-    pub trial: SignedDuration,
+    pub canary_period: SignedDuration,
     /// How long a start is watched for an early end.
     pub start_timeout: Duration,
     /// How long a node may take to end before it is killed.
@@ -95,7 +95,7 @@ impl LocalSettings {
             state: state.into(),
             node_binary: node_binary.into(),
             port_offset: 0,
-            trial: SignedDuration::from_secs(TRIAL_SECONDS.into()),
+            canary_period: SignedDuration::from_secs(CANARY_SECONDS.into()),
             start_timeout: Duration::from_secs(10),
             stop_timeout: Duration::from_secs(30),
             reap_timeout: Duration::from_secs(30),
@@ -122,7 +122,7 @@ pub struct LocalReports {
     /// The status of each running node.
     pub nodes: BTreeMap<NodeName, NodeStatus>,
     /// The bundles that they hold beyond the stored ones.
-    pub heard: althing_operator::bundle_gossip::Received,
+    pub received: althing_operator::bundle_gossip::Received,
 }
 
 /// The local edge. It holds the lock of its state directory.
@@ -130,7 +130,7 @@ pub struct LocalReports {
 pub struct LocalEdge {
     supervisor: Supervisor,
     first: Ports,
-    trial: SignedDuration,
+    canary_period: SignedDuration,
     /// Read once, when the first node is placed.
     program: Option<String>,
     /// Likewise, for the first agent.
@@ -162,7 +162,7 @@ impl LocalEdge {
         Ok(Self {
             supervisor,
             first,
-            trial: settings.trial,
+            canary_period: settings.canary_period,
             program: None,
             agent_program: None,
             children: Children::new(),
@@ -179,8 +179,8 @@ impl LocalEdge {
     }
 
     /// How long one node runs a new program before a second gets it.
-    pub const fn trial(&self) -> SignedDuration {
-        self.trial
+    pub const fn canary_period(&self) -> SignedDuration {
+        self.canary_period
     }
 
     /// Stores node reports for the next observation, because this edge makes no RPC calls itself.
@@ -258,11 +258,15 @@ impl Observe for LocalEdge {
 
     fn observe(&mut self, namespace: &Namespace) -> Result<Observed, LocalError> {
         self.reap_children();
-        let LocalReports { chains, nodes, heard } = self.reports.get(namespace).cloned().unwrap_or_default();
-        Ok(Observed {
-            trial: self.trial,
+        let LocalReports {
             chains,
-            heard,
+            nodes,
+            received,
+        } = self.reports.get(namespace).cloned().unwrap_or_default();
+        Ok(Observed {
+            canary_period: self.canary_period,
+            chains,
+            received,
             live_sealers: nodes
                 .values()
                 .flat_map(|report| &report.groups)

@@ -124,7 +124,7 @@ impl LocalView {
         })
     }
 
-    /// The records of travelling bundles ([`althing_operator::bundle_gossip::Record`]), as the last `up` left them.
+    /// The records of gossiped bundles ([`althing_operator::bundle_gossip::Record`]), as the last `up` left them.
     pub fn bundles(&self, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
         super::observe::bundles(self.layout(), namespace)
     }

@@ -19,7 +19,7 @@ use crate::status::ObjectRef;
 
 /// The maximum number of unverified bundles that the operator keeps in memory. It equals the number that a node can
 /// hold.
-const HEARD_MAX: usize = 128;
+const RECEIVED_MAX: usize = 128;
 
 /// Bundles fetched from nodes that the operator has not stored, by digest. They are unverified.
 pub type Received = BTreeMap<B256, Arc<SignedBundle>>;
@@ -114,18 +114,18 @@ impl<'a> Exchange<'a> {
 
     /// Returns the bundles that nodes hold and the operator has not stored, given this poll's `answers`. A bundle is
     /// remembered as long as any node holds it, so that it is fetched only once.
-    pub fn heard(&self, answers: Vec<Answer>) -> Received {
-        let mut heard = self.before.clone();
-        heard.retain(|digest, _| answers.iter().any(|it| it.result.held.contains(digest)));
+    pub fn received(&self, answers: Vec<Answer>) -> Received {
+        let mut received = self.before.clone();
+        received.retain(|digest, _| answers.iter().any(|it| it.result.held.contains(digest)));
         for bundle in answers.into_iter().flat_map(|it| it.result.bundles) {
-            if heard.len() < HEARD_MAX && bundle.bytes() <= BUNDLE_BYTES_MAX {
-                heard.insert(bundle.digest(), Arc::new(bundle));
+            if received.len() < RECEIVED_MAX && bundle.bytes() <= BUNDLE_BYTES_MAX {
+                received.insert(bundle.digest(), Arc::new(bundle));
             }
         }
         for (digest, _) in &self.stored {
-            heard.remove(digest);
+            received.remove(digest);
         }
-        heard
+        received
     }
 }
 

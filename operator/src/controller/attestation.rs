@@ -7,7 +7,7 @@
 
 use alloy_primitives::{Bytes, keccak256};
 use althing_crds::v1alpha1::{
-    AgencyTrust, AgreedMember, Attestation, ExternalAgency, ExternalNode, SignedGenesis, SignedWishes, WishedSeat,
+    AgencyTrust, AgreedMember, Attestation, ExternalAgency, ExternalNode, RequestedSeat, SignedGenesis, SignedRequests,
 };
 use althing_types::B256;
 
@@ -93,9 +93,10 @@ impl<'a> Statement<'a> {
         self
     }
 
-    /// The statement of an agency's requests to a group; `text` is [`wishes_text`].
-    pub fn wishes(group: &'a str, text: &'a str) -> Self {
+    /// The statement of an agency's requests to a group; `text` is [`requests_text`].
+    pub fn requests(group: &'a str, text: &'a str) -> Self {
         Self {
+            // Both strings are part of the signed bytes, so they differ from the name of the field.
             kind: "Wishes",
             name: group,
             facts: vec![("wishes", Some(text))],
@@ -145,8 +146,8 @@ impl<'a> Statement<'a> {
     }
 }
 
-/// Wishes as they are signed: JSON with the fields in the order in which a manifest's schema has them.
-pub fn wishes_text(members: &[AgreedMember], seat: Option<WishedSeat>) -> String {
+/// Requests as they are signed: JSON with the fields in the order in which a manifest's schema has them.
+pub fn requests_text(members: &[AgreedMember], seat: Option<RequestedSeat>) -> String {
     // Names, numbers and words only: there is nothing that JSON could not hold.
     serde_json::to_string(&(members, seat)).unwrap_or_default()
 }
@@ -236,16 +237,16 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
 }
 
 /// Verifies that an agency has signed its requests, and that they concern only its own nodes. `owner` returns the agency of a known Node.
-pub fn check_wishes<'o>(
+pub fn check_requests<'o>(
     agency: &str,
-    wishes: &[SignedWishes],
+    requests: &[SignedRequests],
     key: Option<PublicKey>,
     owner: impl Fn(&str) -> Option<&'o str>,
 ) -> Outcome<()> {
-    for (position, one) in wishes.iter().enumerate() {
-        let field = format!("spec.external.wishes[{position}]");
-        let text = wishes_text(&one.members, one.seat);
-        let statement = Statement::wishes(&one.group, &text);
+    for (position, one) in requests.iter().enumerate() {
+        let field = format!("spec.external.requests[{position}]");
+        let text = requests_text(&one.members, one.seat);
+        let statement = Statement::requests(&one.group, &text);
         let before = Baseline { key, newest: None };
         check(
             &format!("{field}.attestation"),

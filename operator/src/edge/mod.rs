@@ -67,7 +67,7 @@ pub trait Apply: Observe {
     /// Keeps the specs that work, for [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
-    /// Keeps the records of travelling bundles, for [`Observed::bundles`]. They are in force from the next round on.
+    /// Keeps the records of gossiped bundles, for [`Observed::bundles`]. They are in force from the next round on.
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>)
     -> Result<(), Self::Error>;
 }

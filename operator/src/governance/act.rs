@@ -12,7 +12,7 @@ use althing_types::{Address, Genesis, NodeId};
 use serde::{Serialize, Serializer};
 
 use super::ChainView;
-use super::change::wish_text;
+use super::change::change_request_text;
 use crate::name::{AgencyName, GroupName};
 use crate::pki::PrivateKey;
 use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
@@ -144,8 +144,8 @@ impl fmt::Display for Act {
                 ballot: Ballot { request, number, .. },
                 ..
             } => {
-                let wish = wish_text(subject, request);
-                write!(f, "{agency} votes in {group}: {wish} (change {number})")
+                let request = change_request_text(subject, request);
+                write!(f, "{agency} votes in {group}: {request} (change {number})")
             }
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),

@@ -19,10 +19,10 @@ pub struct OpenChange {
 pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<OpenChange> {
     let state = &chain.governance;
     let voted = state.votes().iter().flat_map(|(subject, votes)| {
-        let wishes = votes
+        let requests = votes
             .values()
             .map(|vote| (ChangeRequest::of(subject, &vote.to), vote.force));
-        wishes.filter_map(|(request, force)| Some((request?, force)))
+        requests.filter_map(|(request, force)| Some((request?, force)))
     });
     let is_next = |entry: &&Entry| {
         let subject = entry.request.subject();

@@ -98,7 +98,7 @@ pub fn value_text(value: &Value) -> String {
 
 /// Describes a requested change in a sentence, such as "node-1 is to be Sealer". `subject` is the name of what is
 /// changed.
-pub fn wish_text(subject: &str, request: &ChangeRequest) -> String {
+pub fn change_request_text(subject: &str, request: &ChangeRequest) -> String {
     match request {
         ChangeRequest::Weight(_, 0) => format!("{subject} is to lose its seat"),
         ChangeRequest::Weight(_, weight) => format!("{subject} is to have a seat of weight {weight}"),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Agreed, AgreedSeat, MemberRole, SignedWishes};
+use althing_crds::v1alpha1::{Agreed, AgreedSeat, MemberRole, SignedRequests};
 use althing_governance::{Ballot, ChangeRequest, Governance, Role};
 use althing_types::{Address, NodeId};
 
@@ -141,17 +141,17 @@ pub fn entries(
 /// Converts an agency's requests to entries, skipping those that name an unknown Node.
 pub fn requested_entries(
     agency: &AgencyName,
-    wishes: &SignedWishes,
+    requests: &SignedRequests,
     nodes: &BTreeMap<NodeName, NodeId>,
     accounts: &BTreeMap<AgencyName, Address>,
 ) -> Vec<Entry> {
-    let seat = wishes.seat.map(|seat| AgreedSeat {
+    let seat = requests.seat.map(|seat| AgreedSeat {
         agency: agency.to_string(),
         weight: seat.weight,
         change: seat.change,
     });
     let agreed = Agreed {
-        members: wishes.members.clone(),
+        members: requests.members.clone(),
         committee: seat.into_iter().collect(),
         ..Agreed::default()
     };

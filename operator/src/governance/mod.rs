@@ -32,7 +32,7 @@ mod votes;
 
 pub use act::{Act, Call, RETURNING, by_account, sign_acts};
 pub use approval::{OpenChange, open};
-pub use change::{Change, Stage, value_text, wish_text};
+pub use change::{Change, Stage, change_request_text, value_text};
 pub use effect::{Deployment, Effect, Majority, Tolerance};
 pub use entry::{Entry, entries, requested_entries};
 pub use names::{Names, short};

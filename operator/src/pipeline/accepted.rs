@@ -58,7 +58,7 @@ pub fn in_force<'a>(
         if changed.is_empty() {
             return found;
         }
-        // A trial run: its orders are dropped, so that nothing is generated for a spec that is refused.
+        // A dry run: its orders are dropped, so that nothing is generated for a spec that is refused.
         let outcomes = Outcomes::evaluate(&ctx, &mut Orders::default());
         let mut more: Refusals = holds(&outcomes)
             .filter_map(|(object, hold)| Some((object, hold.filter(is_spec_error)?)))

@@ -27,12 +27,12 @@ impl Outcomes {
             groups: &self.groups,
             takes_part: &takes_part,
         };
-        let mut room = AGENTS_MAX;
+        let mut available = AGENTS_MAX;
         let mut plan = |name: &BridgeName, object: &Bridge| {
             check_contracts_stay(ctx, name, object)?;
             let mut keys = vec![];
             let facts = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
-            room = room.checked_sub(facts.own.len()).ok_or_else(|| {
+            available = available.checked_sub(facts.own.len()).ok_or_else(|| {
                 let accepted = format!("at most {AGENTS_MAX} in all Bridges of a namespace together");
                 Hold::field("spec.signers", format!("{} local signers", facts.own.len()), &accepted)
             })?;

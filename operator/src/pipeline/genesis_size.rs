@@ -33,7 +33,7 @@ impl Taken {
     }
 
     /// The reason for which one more document does not fit. It names no free space, which changes with every status.
-    fn lack(&self, document: &str, members: &[NodeName], room: Option<usize>) -> Option<String> {
+    fn lack(&self, document: &str, members: &[NodeName], available: Option<usize>) -> Option<String> {
         let is_full = |node: &&NodeName| self.by_node.get(*node).unwrap_or(&0) + document.len() > NODE_KIB_MAX << 10;
         if let Some(node) = members.iter().find(is_full) {
             return Some(format!(
@@ -41,7 +41,7 @@ impl Taken {
             ));
         }
         let needed = copies(document, members);
-        (self.in_namespace + needed > room?).then(|| {
+        (self.in_namespace + needed > available?).then(|| {
             format!(
                 "the {} copies of the genesis would take {} KiB, more than the namespace's budget has left; list fewer accounts, or have \
                  the operator's ALTHING_NAMESPACE_MIB raised",
@@ -58,7 +58,7 @@ fn copies(document: &str, members: &[NodeName]) -> usize {
 
 impl Outcomes {
     /// Holds each new Group whose accounts do not fit beside the recorded groups, and the new ones with lower numbers.
-    pub(super) fn refuse_lack_of_room(&mut self, ctx: &Context<'_>) {
+    pub(super) fn refuse_oversized_genesis(&mut self, ctx: &Context<'_>) {
         let mut new: Vec<_> = self.groups.values().flatten().filter(|it| it.is_new).collect();
         let has_accounts = |facts: &GroupFacts| !facts.genesis.genesis.accounts.is_empty();
         if ctx.observed.keeps_group_files || !new.iter().any(|it| has_accounts(it)) {
@@ -89,7 +89,7 @@ impl Outcomes {
             let name = &facts.group.name;
             let document = &facts.genesis.document;
             let members = members(name);
-            let lack = taken.lack(document, &members, ctx.observed.genesis_room);
+            let lack = taken.lack(document, &members, ctx.observed.genesis_budget);
             match lack.filter(|_| can_be_refused(facts)) {
                 Some(lack) => {
                     let text = format!("spec.genesis.accounts: {lack}");

@@ -2,13 +2,13 @@
 //!
 //! | step | result |
 //! | --- | --- |
-//! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one, and facts of partners by newer ones from `travel` |
-//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `places` hold those whose settings cannot work together, `room` a new Group whose accounts do not fit |
+//! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one, and facts of partners by newer ones from `bundle_gossip` |
+//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `peer_limits` hold those whose settings cannot work together, `genesis_size` a new Group whose accounts do not fit |
 //! | `bridges` | the last of those outcomes, and the agents that may run |
-//! | `travel` | the bundles from peers that are stored |
+//! | `bundle_gossip` | the bundles from peers that are stored |
 //! | `checkpoints` | the block of each group that each own agency trusts |
 //! | `signing` | the public facts that are signed for other agencies |
-//! | `cut_off` | the revoked identities that nodes refuse |
+//! | `revocations` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
 //! | `desired` | everything that should exist, and the writes that are missing |
 //! | `processes` | the nodes to start, restart, suspend or stop; [`decide`] gives them their turns |
@@ -75,8 +75,8 @@ pub fn plan(
     let checkpoints = outcomes.checkpoints(ctx);
     let signed = outcomes.sign(ctx, &checkpoints, &arrivals.echoes, &mut orders);
     arrivals.keep_own(outcomes, &signed.bundles);
-    let cut_offs = revocations::cut_offs(ctx, outcomes);
-    let runtimes = outcomes.runtimes(ctx, &cut_offs, &checkpoints);
+    let revocations = revocations::by_consortium(ctx, outcomes);
+    let runtimes = outcomes.runtimes(ctx, &revocations, &checkpoints);
     let mut desired = outcomes.desired(ctx, &runtimes);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
     let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
@@ -96,7 +96,7 @@ pub fn plan(
         outcomes,
         signed: &signed,
         checkpoints: &checkpoints,
-        cut_offs: &cut_offs,
+        revocations: &revocations,
         refused: &in_force.refused,
         runtimes: &runtimes,
         snapshot: &process_plan.snapshot,

@@ -66,8 +66,8 @@ impl Outcomes {
         };
         outcomes.refuse_conflicts(ctx);
         outcomes.refuse_storage_conflicts(ctx);
-        outcomes.refuse_lack_of_places(ctx);
-        outcomes.refuse_lack_of_room(ctx);
+        outcomes.refuse_low_peer_limits(ctx);
+        outcomes.refuse_oversized_genesis(ctx);
         outcomes.hold_disputed_groups(ctx);
         outcomes.bridges = outcomes.plan_bridges(ctx, &mut orders.keys);
         outcomes

@@ -1,5 +1,5 @@
 //! A sealer needs a place (`p2p.max_nodes_limit`) for each fellow sealer of all its groups. The node's own check sees one group, and no
-//! wishes.
+//! requests.
 
 use std::collections::BTreeSet;
 
@@ -24,13 +24,13 @@ pub(super) struct GroupSealers {
 
 impl Outcomes {
     /// Holds a Node whose own edit leaves too few places, else each Group whose edit adds to them. A vote alone holds nothing.
-    pub(super) fn refuse_lack_of_places(&mut self, ctx: &Context<'_>) {
+    pub(super) fn refuse_low_peer_limits(&mut self, ctx: &Context<'_>) {
         let sealers = self.group_sealers(ctx);
         let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
         let mut nodes = vec![];
         let mut groups = vec![];
         for (node, id, config) in self.own_configs() {
-            let Some(lack) = lack_of_places(&sealers, config, id) else {
+            let Some(lack) = peer_limit_fault(&sealers, config, id) else {
                 continue;
             };
             if has_edited_node_settings(ctx, node).unwrap_or_else(|| !ctx.observed.processes.contains_key(node)) {
@@ -64,36 +64,36 @@ impl Outcomes {
             (None, None) => facts.genesis.genesis.sealers.as_slice().to_vec(),
         };
         // A sealer that is asked to leave keeps its place until it has left.
-        let with_wishes = |spec: Option<&GroupSpec>| -> BTreeSet<NodeId> {
+        let with_requests = |spec: Option<&GroupSpec>| -> BTreeSet<NodeId> {
             let members = spec.and_then(|spec| spec.agreed.as_ref()).into_iter();
-            let wished = members
+            let requested = members
                 .flat_map(|it| &it.members)
                 .filter(|it| it.role == MemberRole::Sealer);
-            let wished = wished.filter_map(|member| self.node_ids.get(member.node.as_str()));
-            present.iter().chain(wished).copied().collect()
+            let requested = requested.filter_map(|member| self.node_ids.get(member.node.as_str()));
+            present.iter().chain(requested).copied().collect()
         };
         let written = ctx.manifests.groups.get(name).map(|it| &it.spec);
         let settled = if facts.is_new {
             BTreeSet::new()
         } else {
-            with_wishes(accepted_spec::<GroupSpec>(ctx, &object).as_ref().or(written))
+            with_requests(accepted_spec::<GroupSpec>(ctx, &object).as_ref().or(written))
         };
         GroupSealers {
             group: name.clone(),
-            all: with_wishes(written),
+            all: with_requests(written),
             settled,
         }
     }
 }
 
 /// The conflict in words, if the node `id` has fewer places than fellows.
-pub(super) fn lack_of_places(sealers: &[GroupSealers], config: &NodeConfig, id: &NodeId) -> Option<String> {
-    let places = config.p2p.max_nodes;
+pub(super) fn peer_limit_fault(sealers: &[GroupSealers], config: &NodeConfig, id: &NodeId) -> Option<String> {
+    let limit = config.p2p.max_nodes;
     let needed = fellows(sealers.iter().map(|it| &it.all), id).len();
-    ((places as usize) < needed).then(|| {
+    ((limit as usize) < needed).then(|| {
         let groups: Vec<_> = sealers.iter().filter(|it| it.all.contains(id)).collect();
         format!(
-            "p2p.max_nodes_limit is {places}, and as a sealer of {} the node must reach {needed} other sealers, including those that \
+            "p2p.max_nodes_limit is {limit}, and as a sealer of {} the node must reach {needed} other sealers, including those that \
              spec.agreed asks for; set the limit to {needed} or more",
             abridge_list(groups.iter().map(|it| &it.group)).join(", ")
         )

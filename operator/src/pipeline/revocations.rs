@@ -13,12 +13,12 @@ use crate::name::{ConsortiumName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::status::{ObjectRef, abridge_list};
 
-/// The cut-off of each consortium.
-pub(crate) type CutOffs = BTreeMap<ConsortiumName, CutOff>;
+/// The enforced revocations of each consortium.
+pub(crate) type RevocationsByConsortium = BTreeMap<ConsortiumName, EnforcedRevocations>;
 
 /// The revocations that one consortium's nodes enforce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct CutOff {
+pub(crate) struct EnforcedRevocations {
     /// The entries in force now.
     pub(crate) list: RevocationList,
     /// Descriptions of revoked nodes that are still sealers, with the reason for the delay.
@@ -39,58 +39,59 @@ struct Sealer {
 }
 
 /// Computes the enforced revocations of each consortium in a namespace.
-pub(crate) fn cut_offs(ctx: &Context<'_>, outcomes: &Outcomes) -> CutOffs {
+pub(crate) fn by_consortium(ctx: &Context<'_>, outcomes: &Outcomes) -> RevocationsByConsortium {
     let chains = outcomes
         .chains
         .iter()
         .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
     chains
-        .map(|(name, chain)| (name.clone(), cut_off(chain, &sealers(ctx, outcomes, name))))
+        .map(|(name, chain)| (name.clone(), enforced(chain, &sealers(ctx, outcomes, name))))
         .collect()
 }
 
-fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
+fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedRevocations {
     let consortium = &chain.consortium;
-    let mut cut = CutOff {
+    let mut enforced = EnforcedRevocations {
         list: consortium.revocations.clone(),
         waiting: vec![],
     };
     if consortium.revokes_by_force {
-        return cut;
+        return enforced;
     }
     let listed = &consortium.revocations;
     // If no manifest gives a sealer's agency or certificate any more, a revocation might match that sealer.
     let unknown = |what: fn(&Sealer) -> &Option<String>| sealers.values().find(|sealer| what(sealer).is_none());
     if let Some(sealer) = unknown(|sealer| &sealer.agency).filter(|_| !listed.agencies.is_empty()) {
-        cut.waiting.extend(
+        enforced.waiting.extend(
             listed
                 .agencies
                 .iter()
                 .map(|agency| unresolved(sealer, "agency", agency)),
         );
-        cut.list.agencies.clear();
+        enforced.list.agencies.clear();
     }
     if let Some(sealer) = unknown(|sealer| &sealer.serial).filter(|_| !listed.serials.is_empty()) {
-        cut.waiting
+        enforced
+            .waiting
             .extend(listed.serials.iter().map(|serial| unresolved(sealer, "serial", serial)));
-        cut.list.serials.clear();
+        enforced.list.serials.clear();
     }
     for (id, sealer) in sealers {
         let mut revoked = vec![];
-        if cut.list.node_ids.remove(id) {
+        if enforced.list.node_ids.remove(id) {
             revoked.push(format!("nodeID {}…", id.short()));
         }
-        // Looks at `listed`, not at the shrinking `cut.list`, so that every sealer of a revoked agency is reported.
+        // Looks at `listed`, not at the shrinking `enforced.list`, so that every sealer of a revoked agency is reported.
         if let Some(agency) = sealer.agency.as_ref().filter(|it| listed.agencies.contains(*it)) {
-            cut.list.agencies.remove(agency);
+            enforced.list.agencies.remove(agency);
             revoked.push(format!("agency {agency}"));
         }
         if let Some(serial) = sealer.serial.as_ref().filter(|it| listed.serials.contains(*it)) {
-            cut.list.serials.remove(serial);
+            enforced.list.serials.remove(serial);
             revoked.push(format!("serial {serial}"));
         }
         if !revoked.is_empty() {
-            cut.waiting.push(format!(
+            enforced.waiting.push(format!(
                 "{} is revoked ({}) and still seals in {}: it is cut off when a vote has removed it there (spec.agreed.members of the Group, role Observer or Free), or at once with spec.revocations.force",
                 sealer.name,
                 revoked.join(", "),
@@ -98,8 +99,8 @@ fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
             ));
         }
     }
-    cut.waiting = abridge_list(cut.waiting.iter());
-    cut
+    enforced.waiting = abridge_list(enforced.waiting.iter());
+    enforced
 }
 
 fn group_list(sealer: &Sealer) -> String {

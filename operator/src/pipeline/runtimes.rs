@@ -17,8 +17,8 @@ use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::genesis_size::NODE_KIB_MAX;
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
-use crate::pipeline::peer_limits::{GroupSealers, lack_of_places};
-use crate::pipeline::revocations::{self, CutOffs};
+use crate::pipeline::peer_limits::{GroupSealers, peer_limit_fault};
+use crate::pipeline::revocations::{self, RevocationsByConsortium};
 use crate::pipeline::signing::internal_address;
 use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
@@ -66,7 +66,7 @@ fn check_size(bytes: usize) -> Outcome<()> {
 }
 
 /// Removes the groups whose accounts do not fit beside the others. A node's files share a ConfigMap of 1 MiB, and one that is refused
-/// would stop every change to the node. This is for later joins: `room` has refused a new Group already.
+/// would stop every change to the node. This is for later joins: `genesis_size` has refused a new Group already.
 fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<Obstacle> {
     let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
     groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
@@ -110,7 +110,7 @@ impl Outcomes {
     pub(crate) fn runtimes(
         &self,
         ctx: &Context<'_>,
-        cut_offs: &CutOffs,
+        revocations: &RevocationsByConsortium,
         checkpoints: &Checkpoints<'_>,
     ) -> NodeRuntimes {
         let own = self.nodes.iter().filter_map(|(name, facts)| match facts {
@@ -124,7 +124,7 @@ impl Outcomes {
         let mut runtimes = NodeRuntimes::new();
         let mut bytes = 0;
         for (name, facts, own) in own {
-            let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, &sealers, name, facts, own));
+            let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, revocations, &sealers, name, facts, own));
             if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
                 let groups = process.groups.iter().filter_map(|group| checkpoints.get(&group.name));
                 files.files.extend(groups.flat_map(|group| group.files(ctx, name)));
@@ -140,7 +140,7 @@ impl Outcomes {
     fn run(
         &self,
         ctx: &Context<'_>,
-        cut_offs: &CutOffs,
+        revocations: &RevocationsByConsortium,
         sealers: &[GroupSealers],
         name: &NodeName,
         facts: &NodeFacts,
@@ -163,12 +163,12 @@ impl Outcomes {
         }
         // The note about a single group has said it already.
         if groups.len() > 1 {
-            notes.extend(lack_of_places(sealers, &own.spec.config, &facts.node_id));
+            notes.extend(peer_limit_fault(sealers, &own.spec.config, &facts.node_id));
         }
         let peers = self.peers(ctx, name, agency);
-        let cut_off = cut_offs.get(&agency.consortium).cloned().unwrap_or_default();
+        let enforced = revocations.get(&agency.consortium).cloned().unwrap_or_default();
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
-        let files = node_files(facts, own, (chain, &cut_off.list), &groups, &peers)?;
+        let files = node_files(facts, own, (chain, &enforced.list), &groups, &peers)?;
         let process = Process {
             namespace: ctx.manifests.namespace.clone(),
             node: name.clone(),

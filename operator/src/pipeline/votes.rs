@@ -58,11 +58,11 @@ impl Outcomes {
     /// The requests of other agencies in a group.
     fn requests(&self, group: &GroupName) -> Vec<AgencyRequest> {
         let others = self.agencies.values().flatten();
-        let asking = others.flat_map(|agency| agency.wishes.iter().map(move |wishes| (&agency.name, wishes)));
-        let asking = asking.filter(|(_, wishes)| wishes.group == group.as_str());
+        let asking = others.flat_map(|agency| agency.requests.iter().map(move |requests| (&agency.name, requests)));
+        let asking = asking.filter(|(_, requests)| requests.group == group.as_str());
         asking
-            .flat_map(|(agency, wishes)| {
-                let entries = requested_entries(agency, wishes, &self.node_ids, &self.accounts).into_iter();
+            .flat_map(|(agency, requests)| {
+                let entries = requested_entries(agency, requests, &self.node_ids, &self.accounts).into_iter();
                 entries.map(|entry| AgencyRequest {
                     agency: agency.clone(),
                     entry,

@@ -107,7 +107,7 @@ pub struct Desired {
     pub agents: agent::Agents,
     /// The chain certificates in PEM that each consortium trusts, the one that signs now first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
-    /// The records of travelling bundles ([`Observed::bundles`]).
+    /// The records of gossiped bundles ([`Observed::bundles`]).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bundles: BTreeMap<crate::name::AgencyName, crate::bundle_gossip::Record>,
     /// The specs that hold, as JSON, to go back to ([`Observed::accepted`]).

@@ -32,7 +32,7 @@ pub struct Observed {
     /// Whether a node keeps the files of a group that its plan no longer names, and runs it on: true of folders, false of ConfigMaps.
     pub keeps_group_files: bool,
     /// The bytes that all copies of genesis documents may take, as [`cached`](crate::plan::cost::cached) counts them. None without a budget.
-    pub genesis_room: Option<usize>,
+    pub genesis_budget: Option<usize>,
     /// Ledgers whose genesis file is gone. Only the local edge can see them.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The groups that a node may have run, whatever has become of its folder. Only the local edge records them.
@@ -55,8 +55,8 @@ pub struct Observed {
     pub processes: BTreeMap<NodeName, ObservedProcess>,
     /// How long those processes have lasted.
     pub runs: BTreeMap<NodeName, Run>,
-    /// How long one node runs a new image before a second gets it. Zero turns trials off.
-    pub trial: SignedDuration,
+    /// How long one node runs a new image before a second gets it. Zero turns the canary period off.
+    pub canary_period: SignedDuration,
     /// Nodes that the edge has told to stop, whether or not their processes have ended yet.
     pub stopping: BTreeSet<NodeName>,
     /// The reports of running nodes. Omits nodes that were not queried or did not answer.
@@ -95,10 +95,10 @@ pub struct Observed {
     pub problems: BTreeMap<NodeName, PodProblem>,
     /// The specs that were accepted last, as JSON: they hold where a manifest was changed into one that does not work.
     pub accepted: BTreeMap<ObjectRef, String>,
-    /// The stored records of travelling bundles ([`crate::bundle_gossip::Record`]), verbatim.
+    /// The stored records of gossiped bundles ([`crate::bundle_gossip::Record`]), verbatim.
     pub bundles: BTreeMap<AgencyName, String>,
     /// The bundles that own nodes hold beyond those.
-    pub heard: crate::bundle_gossip::Received,
+    pub received: crate::bundle_gossip::Received,
     /// The statuses written last.
     pub statuses: Vec<ObjectStatus>,
 }
@@ -241,7 +241,7 @@ pub struct Run {
     pub is_looping: bool,
 }
 
-/// Whether a process is alive and well.
+/// Whether a process is alive and healthy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ProcessState {

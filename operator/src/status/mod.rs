@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{
     AgencyTrust, Attestation, BridgeSignerStatus, FactSource, NodeStoreStatus, PermissionStatus, Revocations,
-    SignedWishes,
+    SignedRequests,
 };
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
@@ -371,7 +371,7 @@ pub struct StatusFacts {
     pub bundle: Option<i64>,
     /// The governance changes that an external Agency requests, if its facts came from a gossiped bundle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub asks: Vec<SignedWishes>,
+    pub asks: Vec<SignedRequests>,
     /// The agencies of a Consortium for which a bundle is stored but no manifest exists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_agencies: Vec<String>,
@@ -394,7 +394,7 @@ pub struct StatusFacts {
     pub checkpoints: BTreeMap<AgencyName, String>,
     /// For a Group, the signed change requests of local agencies that have no committee seat.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub wishes: BTreeMap<AgencyName, SignedWishes>,
+    pub requests: BTreeMap<AgencyName, SignedRequests>,
     /// An Agency's certificate signing request for the registrar, in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_signing_request: Option<String>,

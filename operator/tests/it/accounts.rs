@@ -81,11 +81,11 @@ fn new_group_that_would_overfill_a_node_is_not_recorded() {
 }
 
 #[test]
-fn lost_record_is_written_again_although_there_is_no_room() {
+fn lost_record_is_written_again_although_there_is_no_capacity() {
     let (three, mut edge) = with_full_nodes();
     edge.observed.genesis.remove("group-4");
     edge.observed.statuses.clear();
-    edge.observed.genesis_room = Some(0);
+    edge.observed.genesis_budget = Some(0);
     edge.converge(&three, "trade", now());
     assert!(edge.observed.genesis.contains_key("group-4"));
 }

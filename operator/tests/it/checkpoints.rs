@@ -1,4 +1,4 @@
-//! spec/manifests.md 11: the checkpoints of one namespace. Those that partners sign are tested in `travel`.
+//! spec/manifests.md 11: the checkpoints of one namespace. Those that partners sign are tested in `bundle_gossip`.
 //!
 //! In group 1 of the sample, node-0 to node-2 belong to agency-a, and node-3 belongs to agency-b.
 

@@ -166,7 +166,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
     assert_eq!(allowed[0].node, node("node-1"), "node-0 leads");
     assert!(
         plan.statuses.iter().all(|status| status.is(ConditionType::Ready)),
-        "a node that waits for its drain is well"
+        "a node that waits for its drain is healthy"
     );
     let waits = status(&plan, "node-2")
         .condition(ConditionType::RestartPending)

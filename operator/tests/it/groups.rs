@@ -411,7 +411,7 @@ fn joining_and_removed_nodes_are_not_shown_as_observers() {
 }
 
 #[test]
-fn a_node_stops_joining_when_the_wish_is_taken_back() {
+fn a_node_stops_joining_when_the_request_is_taken_back() {
     let (all, mut edge) = running_in_cluster();
     let mut joining = edge.group_report("node-2", 1).clone();
     joining.role = Some(GroupRole::Joining);

@@ -7,6 +7,7 @@
 mod accounts;
 mod backups;
 mod bridges;
+mod bundle_gossip;
 mod bundles;
 mod checkpoints;
 mod clients;
@@ -20,6 +21,7 @@ mod histories;
 mod in_force;
 mod leases;
 mod manifests;
+mod requests;
 mod revocations;
 mod rollover;
 mod rules;
@@ -30,10 +32,8 @@ mod statuses;
 mod stores;
 mod support;
 mod suspension;
-mod travel;
 mod upgrades;
 mod votes;
-mod wishes;
 
 use althing_test_edition::Edition;
 

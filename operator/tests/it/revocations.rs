@@ -73,7 +73,7 @@ fn reported(plan: &NamespacePlan) -> (ConditionStatus, Reason, String) {
 }
 
 #[test]
-fn revoked_non_sealer_is_cut_off_at_once_without_restart() {
+fn revoked_non_sealer_is_blocked_at_once_without_restart() {
     let mut fixture = Fixture::new();
     let id = fixture.id("node-5");
     let restarts = |fixture: &Fixture| fixture.edge.observed.processes.values().cloned().collect::<Vec<_>>();
@@ -113,7 +113,7 @@ fn revoked_sealer_stays_connected_until_voted_out() {
 }
 
 #[test]
-fn node_stays_cut_off_when_no_chain_is_reported() {
+fn node_stays_blocked_when_no_chain_is_reported() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
     let id = fixture.id("node-2");
@@ -168,7 +168,7 @@ fn a_revoked_agency_covers_its_nodes_once_none_of_them_seals() {
 }
 
 #[test]
-fn revoked_agency_is_not_cut_off_by_deleting_its_manifests() {
+fn revoked_agency_is_not_blocked_by_deleting_its_manifests() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
     fixture.revoke(json!({"sequence": 1, "agencies": ["agency-c"]}));

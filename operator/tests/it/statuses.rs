@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{AgencyTrust, SignedWishes, WishedSeat};
+use althing_crds::v1alpha1::{AgencyTrust, RequestedSeat, SignedRequests};
 use althing_operator::governance::{Change, Stage};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::manifest::status::{is_current, outdated, read, status_body};
@@ -315,7 +315,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 checkpoints: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), "{}".to_owned())]),
                 attestations: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), attestation(until))]),
                 trust: Some(trust(hash)),
-                wishes: BTreeMap::from([(AgencyName::new("agency-d").unwrap(), wishes(until))]),
+                requests: BTreeMap::from([(AgencyName::new("agency-d").unwrap(), requests(until))]),
                 node_id: ids.0,
                 governance_account: Some(Address::from(account)),
                 certificate: certificate.clone(),
@@ -363,11 +363,11 @@ fn trust(hash: [u8; 32]) -> AgencyTrust {
     }
 }
 
-fn wishes(number: i64) -> SignedWishes {
-    SignedWishes {
+fn requests(number: i64) -> SignedRequests {
+    SignedRequests {
         group: "group-2".into(),
         members: vec![],
-        seat: Some(WishedSeat {
+        seat: Some(RequestedSeat {
             weight: 1,
             change: number + 1,
         }),
@@ -442,7 +442,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             faults_tolerated: all.faults_tolerated,
             attestations: all.attestations,
             checkpoints: all.checkpoints,
-            wishes: all.wishes,
+            requests: all.requests,
             ..none
         },
         ObjectRef::Bridge(_) => StatusFacts {

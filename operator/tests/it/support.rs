@@ -363,7 +363,7 @@ pub(crate) fn running() -> (Manifests, MemoryEdge) {
     (all, edge)
 }
 
-/// The sample, running in a cluster, every node saying that all is well.
+/// The sample, running in a cluster, every node saying that all is healthy.
 pub(crate) fn running_in_cluster() -> (Manifests, MemoryEdge) {
     let edge = MemoryEdge {
         in_cluster: true,
@@ -394,7 +394,7 @@ impl MemoryEdge {
         }
     }
 
-    /// Every node says of every group it was started with that all is well.
+    /// Every node says of every group it was started with that all is healthy.
     pub(crate) fn report_healthy(&mut self, all: &Manifests) {
         let genesis = self.plan(all, "trade", now()).desired.genesis;
         let processes: Vec<_> = self

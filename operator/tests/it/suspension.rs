@@ -102,7 +102,7 @@ fn agency_says_which_of_its_nodes_have_yet_to_stop() {
 }
 
 #[test]
-fn suspension_that_has_begun_is_not_taken_back_for_a_fault() {
+fn suspension_that_has_started_is_not_taken_back_for_a_fault() {
     let (all, mut edge) = running_in_cluster();
     let suspended = suspending(&all, &["node-1"]);
     edge.observed.processes.remove("node-2");

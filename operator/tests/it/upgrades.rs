@@ -1,8 +1,8 @@
-//! A new image is on trial on one node, stops where it ends, and is taken back without a wait.
+//! A new image runs on one node, the canary, stops where it ends, and is taken back without a wait.
 
 use althing_operator::edge::{Observe, Place};
 use althing_operator::manifest::Manifests;
-use althing_operator::plan::disruption::TRIAL_SECONDS;
+use althing_operator::plan::disruption::CANARY_SECONDS;
 use althing_operator::plan::{NamespacePlan, Run, Step};
 use althing_operator::plan_namespace;
 use althing_operator::status::{ConditionType, ObjectRef, Reason};
@@ -25,9 +25,9 @@ fn run(edge: &mut MemoryEdge, name: &str, since: Timestamp, ended: Option<&str>)
 }
 
 /// Node-5 has just started with node:2, which all are to get.
-fn on_trial() -> (Manifests, Manifests, MemoryEdge) {
+fn with_canary() -> (Manifests, Manifests, MemoryEdge) {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.trial = SignedDuration::from_secs(TRIAL_SECONDS.into());
+    edge.observed.canary_period = SignedDuration::from_secs(CANARY_SECONDS.into());
     let next = with_image(&all, "node:2");
     assert_eq!(edge.converge(&next, "trade", now()).0, ["restart node-5", "--"]);
     run(&mut edge, "node-5", now(), None);
@@ -44,26 +44,28 @@ fn images<'a>(plan: &'a NamespacePlan, name: &str) -> (Option<&'a str>, Option<&
 }
 
 #[test]
-fn second_node_follows_when_the_trial_is_over() {
-    let (_, next, mut edge) = on_trial();
-    let (steps, plan) = edge.converge(&next, "trade", after(TRIAL_SECONDS - 1));
+fn second_node_follows_when_the_canary_period_is_over() {
+    let (_, next, mut edge) = with_canary();
+    let (steps, plan) = edge.converge(&next, "trade", after(CANARY_SECONDS - 1));
     assert!(steps.is_empty(), "{steps:?}");
     let waits = status(&plan, "node-1")
         .condition(ConditionType::RestartPending)
         .unwrap();
     assert!(
-        waits.message.contains("on trial on node-5 until 2026-06-01T12:02:00Z"),
+        waits
+            .message
+            .contains("on the canary node-5 until 2026-06-01T12:02:00Z"),
         "{waits:?}"
     );
     assert_eq!(images(&plan, "node-5"), (Some("node:2"), Some("node:1")));
     assert_eq!(images(&plan, "node-1"), (Some("node:1"), None));
-    let (steps, _) = edge.converge(&next, "trade", after(TRIAL_SECONDS));
+    let (steps, _) = edge.converge(&next, "trade", after(CANARY_SECONDS));
     assert_eq!(restarted(&steps), ["node-1", "node-2", "node-0"]);
 }
 
 #[test]
 fn image_that_dies_after_a_minute_stays_on_one_node() {
-    let (all, next, mut edge) = on_trial();
+    let (all, next, mut edge) = with_canary();
     for minute in 1..90 {
         run(&mut edge, "node-5", after(minute * 60), Some("Error, exit code 1"));
         assert!(edge.plan(&next, "trade", after(minute * 60 + 59)).is_at_rest());
@@ -80,8 +82,8 @@ fn image_that_dies_after_a_minute_stays_on_one_node() {
 }
 
 #[test]
-fn end_after_the_trial_stops_the_upgrade_for_an_hour() {
-    let (_, next, mut edge) = on_trial();
+fn end_after_the_canary_period_stops_the_upgrade_for_an_hour() {
+    let (_, next, mut edge) = with_canary();
     run(&mut edge, "node-5", after(600), Some("OOMKilled"));
     assert!(edge.plan(&next, "trade", after(4199)).is_at_rest());
     assert!(!edge.plan(&next, "trade", after(4200)).is_at_rest());
@@ -89,7 +91,7 @@ fn end_after_the_trial_stops_the_upgrade_for_an_hour() {
 
 #[test]
 fn suspending_the_first_node_keeps_the_upgrade_stopped() {
-    let (_, next, mut edge) = on_trial();
+    let (_, next, mut edge) = with_canary();
     run(&mut edge, "node-5", after(60), Some("Error, exit code 1"));
     let suspended = changed(&next, "trade", |it| {
         it.nodes.get_mut("node-5").unwrap().spec.suspend = true;
@@ -104,7 +106,7 @@ fn suspending_the_first_node_keeps_the_upgrade_stopped() {
 }
 
 #[test]
-fn suspended_node_warns_of_an_image_without_a_trial() {
+fn suspended_node_warns_of_an_image_without_a_canary_period() {
     let (all, mut edge) = running_in_cluster();
     let suspended = changed(&all, "trade", |it| {
         it.consortiums.get_mut("trade").unwrap().spec.suspend = true;
@@ -114,15 +116,17 @@ fn suspended_node_warns_of_an_image_without_a_trial() {
     let plan = edge.plan(&with_image(&suspended, "node:2"), "trade", now());
     let found = status(&plan, "node-1").condition(ConditionType::Suspended).unwrap();
     assert!(
-        found.message.ends_with("node:2 instead of node:1, without a trial"),
+        found
+            .message
+            .ends_with("node:2 instead of node:1, without a canary period"),
         "{found:?}"
     );
 }
 
 #[test]
-fn revert_needs_no_trial_and_a_second_attempt_does() {
-    let (all, next, mut edge) = on_trial();
-    let later = after(TRIAL_SECONDS);
+fn revert_needs_no_canary_period_and_a_second_attempt_does() {
+    let (all, next, mut edge) = with_canary();
+    let later = after(CANARY_SECONDS);
     edge.converge(&next, "trade", later);
     // Nodes without runs count as just started, so the former image has not been proved again.
     edge.observed.runs.clear();

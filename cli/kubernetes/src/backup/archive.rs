@@ -76,7 +76,9 @@ impl Item {
             return None;
         }
         let secret = serde_json::to_value(self).and_then(serde_json::from_value);
-        private_key(identity, &secret.unwrap_or_default()).err().map(|error| error.to_string())
+        private_key(identity, &secret.unwrap_or_default())
+            .err()
+            .map(|error| error.to_string())
     }
 
     /// Reduces a node's ConfigMap to its accepted spec and the genesis and checkpoint of its groups. By those it takes up the groups that

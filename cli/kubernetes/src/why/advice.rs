@@ -131,7 +131,9 @@ pub(crate) const fn rule_remedy(rule: Rule) -> &'static str {
         Rule::SuccessorFirst => "remove the cause that would keep its new pod from starting",
         Rule::OneAtATime => "wait until the other node is back",
         Rule::InSyncFirst => "wait until the named node is in sync, or repair it",
-        Rule::NewImageProvenFirst => "wait until one node has run the new image for its trial, or correct the image",
+        Rule::NewImageProvenFirst => {
+            "wait until one node has run the new image for its canary period, or correct the image"
+        }
         Rule::UpgradeStopped => "go back to the former image, or try the new one again",
         Rule::QuorumFirst => "bring back the sealers that are down, or set spec.local.pauseUntil on the Group",
         Rule::AnnouncedPauseOnly => "set spec.local.pauseUntil on the Group",

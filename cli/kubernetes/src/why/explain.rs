@@ -397,7 +397,7 @@ mod tests {
         let (mut snapshot, reports) = healthy();
         let well = snapshot.manifests.nodes["node-0"].clone();
         for kind in variants::<ConditionType>() {
-            let unwell = variants::<ConditionStatus>().filter(|truth| *truth != kind.when_well());
+            let unwell = variants::<ConditionStatus>().filter(|truth| *truth != kind.when_healthy());
             for (truth, reason) in unwell.flat_map(|it| variants::<Reason>().map(move |reason| (it, reason))) {
                 // A suspension is asked for.
                 if kind == ConditionType::Suspended || reason == Reason::Suspended {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency, ExternalNode, Group, Node};
 use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
 use althing_operator::controller::claims::Claims;
 use althing_operator::controller::node::external_id;
 use althing_operator::manifest::NamespaceManifests;
@@ -126,7 +126,7 @@ impl Checks<'_> {
         }
         let checked = check_genesis(&external.genesis, key);
         checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
-        let checked = check_wishes(name.as_str(), &external.wishes, key, |node| self.owner(node));
+        let checked = check_requests(name.as_str(), &external.requests, key, |node| self.owner(node));
         checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         found.all
     }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::ChangeRequest;
-use althing_operator::governance::{ChainView, Effect, rpc, value_text, wish_text};
+use althing_operator::governance::{ChainView, Effect, change_request_text, rpc, value_text};
 use althing_operator::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow};
@@ -42,14 +42,14 @@ impl<P: ConsoleBackend> Session<P> {
         let (node, trial) = self.simulate(&call, signer.address).await?;
         self.check_membership(&node, function, arguments).await?;
         self.result_code(&node, command, &call, trial.returned())?;
-        let wish = function.change_request(arguments);
-        let replaced = self.replaced_vote(&node, wish.as_ref(), signer.address).await;
+        let request = function.change_request(arguments);
+        let replaced = self.replaced_vote(&node, request.as_ref(), signer.address).await;
         let outcome = self
             .transact(&node, call.to.into(), call.input.clone(), &signer)
             .await?;
         let hash = outcome.hash.unwrap_or_default().to_string();
         let code = self.result_code(&node, command, &call, outcome.returned())?;
-        let mut reply = self.sent(&node, command, hash, code, wish.as_ref()).await?;
+        let mut reply = self.sent(&node, command, hash, code, request.as_ref()).await?;
         reply.note = reply.note.or(replaced);
         Ok(reply)
     }
@@ -58,16 +58,16 @@ impl<P: ConsoleBackend> Session<P> {
     async fn replaced_vote(
         &self,
         node: &RunningNode,
-        wish: Option<&ChangeRequest>,
+        request: Option<&ChangeRequest>,
         account: Address,
     ) -> Option<String> {
-        let (wish, subject) = wish.map(|wish| (wish, wish.subject()))?;
+        let (request, subject) = request.map(|request| (request, request.subject()))?;
         let view = self.chain_view(node).await.ok()?;
         let earlier = view
             .governance
             .vote_of(&subject, &account)
-            .filter(|vote| vote.to != wish.to())?;
-        let earlier = wish_text(
+            .filter(|vote| vote.to != request.to())?;
+        let earlier = change_request_text(
             &self.names().subject(&subject),
             &ChangeRequest::of(&subject, &earlier.to)?,
         );
@@ -81,14 +81,14 @@ impl<P: ConsoleBackend> Session<P> {
         command: &'static str,
         hash: String,
         code: i64,
-        wish: Option<&ChangeRequest>,
+        request: Option<&ChangeRequest>,
     ) -> Result<Reply, Refusal> {
         let mut sent = SentTransaction { hash, vote: None };
         let mut note = None;
-        if let Some(wish) = wish {
+        if let Some(request) = request {
             match code {
-                0 => sent.vote = Some(self.tally(node, command, wish).await?),
-                _ => note = self.describe_effect(wish),
+                0 => sent.vote = Some(self.tally(node, command, request).await?),
+                _ => note = self.describe_effect(request),
             }
         }
         Ok(Reply {
@@ -181,8 +181,8 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     /// How far a vote that was recorded has come.
-    async fn tally(&self, node: &RunningNode, command: &'static str, wish: &ChangeRequest) -> anyhow::Result<Tally> {
-        Ok(self.count_votes(&self.chain_view(node).await?, command, wish))
+    async fn tally(&self, node: &RunningNode, command: &'static str, request: &ChangeRequest) -> anyhow::Result<Tally> {
+        Ok(self.count_votes(&self.chain_view(node).await?, command, request))
     }
 
     pub(super) async fn chain_view(&self, node: &RunningNode) -> anyhow::Result<ChainView> {
@@ -194,13 +194,13 @@ impl<P: ConsoleBackend> Session<P> {
         rpc::parse_state(&response).context("read the state of the vote")
     }
 
-    fn count_votes(&self, view: &ChainView, command: &'static str, wish: &ChangeRequest) -> Tally {
+    fn count_votes(&self, view: &ChainView, command: &'static str, request: &ChangeRequest) -> Tally {
         let governance = &view.governance;
         let names = self.names();
         let program = self.backend.program();
-        let change = governance.change(wish, false);
-        let subject = wish.subject();
-        let to = wish.to();
+        let change = governance.change(request, false);
+        let subject = request.subject();
+        let to = request.to();
         let (votes, _) = governance.tally(&subject, &to, false);
         let has_voted = |account: &&Address| {
             let vote = governance.vote_of(&subject, account);
@@ -214,7 +214,7 @@ impl<P: ConsoleBackend> Session<P> {
             .chars()
             .take(ID_LETTERS)
             .collect::<String>();
-        let query_hint = match wish {
+        let query_hint = match request {
             ChangeRequest::Weight(..) => "queryVotesOfMember and ",
             ChangeRequest::Threshold(_) => "queryVotesOfThreshold and ",
             ChangeRequest::Role(..)
@@ -224,8 +224,8 @@ impl<P: ConsoleBackend> Session<P> {
             | ChangeRequest::Frozen(..) => "",
         };
         Tally {
-            what: wish_text(&names.subject(&subject), wish),
-            effect: Effect::of(governance, wish).to_string(),
+            what: change_request_text(&names.subject(&subject), request),
+            effect: Effect::of(governance, request).to_string(),
             votes,
             needed: governance.required_weight(),
             voted: named(voted),
@@ -238,12 +238,12 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     /// Describes the consequences of a vote that passed.
-    fn describe_effect(&self, wish: &ChangeRequest) -> Option<String> {
-        let name = self.names().subject(&wish.subject());
-        match wish {
+    fn describe_effect(&self, request: &ChangeRequest) -> Option<String> {
+        let name = self.names().subject(&request.subject());
+        match request {
             ChangeRequest::Role(..) => Some(format!(
                 "passed: {name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when",
-                value_text(&wish.to())
+                value_text(&request.to())
             )),
             ChangeRequest::Config(..) => Some(format!("passed: {name} holds from the next block")),
             ChangeRequest::Weight(..)

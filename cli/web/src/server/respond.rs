@@ -173,8 +173,8 @@ impl Server {
 }
 
 fn language(headers: &HeaderMap) -> Language {
-    let mut wishes = cookies(headers, "althing-lang").chain(header(headers, "accept-language"));
-    wishes.find_map(Language::first_of).unwrap_or_default()
+    let mut preferences = cookies(headers, "althing-lang").chain(header(headers, "accept-language"));
+    preferences.find_map(Language::first_of).unwrap_or_default()
 }
 
 /// Moves a choice of language or theme from the address into a cookie.

@@ -59,7 +59,7 @@ elseif holds("Suspended") then
 elseif conditions["Suspended"] ~= nil then
   health.message = message_of("RestartPending", message_of("Suspended", "it is being suspended"))
 elseif holds("RestartPending") and status.blockedBy == "NewImageProvenFirst" then
-  health.message = message_of("RestartPending", "a new image is on trial")
+  health.message = message_of("RestartPending", "a new image runs on a canary")
 elseif holds("Ready") then
   health.status = "Healthy"
   health.message = message_of("Ready", "ready")

@@ -9,7 +9,7 @@ use futures::future::try_join_all;
 
 use super::consortium::{CONVERGENCE, PROMISED, Running, ledger, manifests, uid, whole};
 
-const MARK: &str = "configmap/althing.operator";
+const CLAIM: &str = "configmap/althing.operator";
 const AGENCIES: [&str; 3] = ["one", "two", "three"];
 /// How long nothing may be written in the end.
 const QUIET: Duration = Duration::from_secs(8);
@@ -159,7 +159,7 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
     };
     let first = Operator::start_with(&mine, both).await?;
     let second = Operator::start(&shared).await?;
-    // The mark comes with the Consortium: an operator whose watch shows another manifest first would write its status.
+    // The claim comes with the Consortium: an operator whose watch shows another manifest first would write its status.
     let mut objects = documents(&manifests(1))?.into_iter();
     let consortium = objects.find(|object| object.metadata.name.as_deref() == Some("trade"));
     shared
@@ -188,8 +188,8 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
     Object::of(&shared, "consortiums", "trade")
         .wait_for_event("OtherOperator")
         .await?;
-    let mark = shared.get(MARK).await?.context("the mark")?;
-    let (holder, other, successor) = if mark["data"]["namespace"] == mine.namespace() {
+    let claim = shared.get(CLAIM).await?.context("the claim")?;
+    let (holder, other, successor) = if claim["data"]["namespace"] == mine.namespace() {
         (first, second, shared.namespace())
     } else {
         (second, first, mine.namespace())
@@ -201,7 +201,7 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         }
     }
 
-    // A quota that refuses the mark starts no fight.
+    // A quota that refuses the claim starts no fight.
     shared
         .kubectl(&["create", "quota", "full", "--hard=configmaps=0"])
         .await?;
@@ -209,7 +209,7 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         .kubectl(&["wait", "quota/full", "--for=jsonpath={.status.used.configmaps}"])
         .await?;
     let policy = shared.get("networkpolicy/node-0").await?;
-    shared.kubectl(&["delete", MARK]).await?;
+    shared.kubectl(&["delete", CLAIM]).await?;
     for operator in [&holder, &other] {
         operator
             .shows(

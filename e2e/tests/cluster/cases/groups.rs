@@ -247,7 +247,7 @@ pub(crate) async fn a_volume_grows_under_a_running_node(case: Case) -> anyhow::R
     node.change(&json!({"spec": {"storage": {"size": "12Gi"}}})).await?;
     has("12Gi").await?;
     node.is_ready(TOLD).await?;
-    // A volume never shrinks: what is smaller is no wish that can be met.
+    // A volume never shrinks: a request for a smaller one cannot be met.
     node.change(&json!({"spec": {"storage": {"size": "11Gi"}}})).await?;
     node.is_ready(TOLD).await?;
     has("12Gi").await?;

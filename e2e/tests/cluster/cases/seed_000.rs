@@ -120,7 +120,7 @@ async fn d_joins(b: &Home, c: &Home, d: &Home) -> anyhow::Result<()> {
         "members": [{"node": "node-5", "role": "Sealer", "change": 1}],
         "committee": [{"agency": "agency-d", "weight": 1, "change": 1}],
     });
-    // D has no seat: what it declares gives its node the group's files and is a wish.
+    // D has no seat: what it declares gives its node the group's files and is a request.
     for home in [d, b, c] {
         home.declare("group-2", &agreed).await?;
     }

@@ -197,7 +197,7 @@ async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
     let seconds = started.elapsed().as_secs();
     ensure!(
         writes <= 1 + seconds / 5,
-        "the mark was written {writes} times in {seconds} s"
+        "the claim was written {writes} times in {seconds} s"
     );
     tenant
         .eventually("the refusal to be updated", CONVERGENCE, || async {
@@ -359,13 +359,13 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
         uid(&tenant, "secret/late-ca-key").await?.is_none(),
         "it was planned from a part of its objects"
     );
-    let mark = "configmap/althing.operator";
+    let claim = "configmap/althing.operator";
     let own = tenant
-        .kubectl(&["get", mark, "--output=jsonpath={.data.namespace}"])
+        .kubectl(&["get", claim, "--output=jsonpath={.data.namespace}"])
         .await?;
     for (holder, is_reported) in [("elsewhere", false), (own.trim(), true)] {
         let patch = json!({"data": {"namespace": holder}}).to_string();
-        tenant.kubectl(&["patch", mark, "-p", &patch]).await?;
+        tenant.kubectl(&["patch", claim, "-p", &patch]).await?;
         tenant
             .eventually("only the holder to report the budget", CONVERGENCE, || async {
                 let page = operator.page("/metrics").await?;

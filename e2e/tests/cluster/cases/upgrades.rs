@@ -1,4 +1,4 @@
-//! Trials of new images, a policy that rewrites them, suspension, and Karpenter.
+//! Canaries of new images, a policy that rewrites them, suspension, and Karpenter.
 
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ pub(crate) async fn upgrade_stops_at_a_restart_and_passes_a_mirror_policy(case: 
 }
 
 async fn upgrade(case: &Case) -> anyhow::Result<()> {
-    let scene = Scene::under(case, 4, with("ALTHING_TRIAL_SECONDS", "25")).await?;
+    let scene = Scene::under(case, 4, with("ALTHING_CANARY_SECONDS", "25")).await?;
     let before = scene.uids().await?;
     let agency = Object::agency(case, "agency-a");
     agency.change(&json!({"spec": {"image": UPSTREAM}})).await?;

@@ -42,7 +42,7 @@ pub(crate) async fn sample_is_used_when_a_platform_enforces_rules(site: &Site) -
     ensure!(pod["spec"]["nodeSelector"]["kubernetes.io/os"] == "linux", "{pod}");
     ensure!(
         case.get("configmap/althing.operator").await?.is_some(),
-        "the mark was refused"
+        "the namespace claim was refused"
     );
 
     let traces = site.traces().await?;

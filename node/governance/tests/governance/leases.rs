@@ -12,7 +12,7 @@ fn request_lease(fixture: &mut Fixture, seat: u8, number: u8) -> Result<Governan
     fixture.group.ask_lease(fixture.now, account(seat), &request)
 }
 
-/// A wish for so long, over whatever lease there is.
+/// A request for so long, over whatever lease there is.
 fn request(fixture: &Fixture, number: u8, ms: u64) -> LeaseRequest {
     LeaseRequest {
         node: node(number),
@@ -99,7 +99,7 @@ fn pause_grants_no_lease_when_group_tolerates_a_fault() {
 }
 
 #[test]
-fn a_lease_ends_by_itself_and_so_does_a_wish() {
+fn a_lease_ends_by_itself_and_so_does_a_request() {
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);
     request_lease(&mut fixture, 1, 1).unwrap();

@@ -86,7 +86,7 @@ impl MemoryBudget {
 
     /// The bytes for all copies of genesis documents, which are in ConfigMaps. A quarter of the budget is kept for the rest of those,
     /// and for objects that are not written yet.
-    pub(crate) fn genesis_room(self, cached: &NamespaceObjects) -> usize {
+    pub(crate) fn genesis_budget(self, cached: &NamespaceObjects) -> usize {
         let others = cached
             .values()
             .filter(|entry| entry.kind() != ChildKind::ConfigMap.into());
@@ -262,7 +262,7 @@ mod tests {
         // The second time, the copies of the first are cached.
         for _ in 0..2 {
             let before = cached(&fixture);
-            fixture.observed.genesis_room = Some(BUDGET.genesis_room(&before));
+            fixture.observed.genesis_budget = Some(BUDGET.genesis_budget(&before));
             fixture.converge();
             assert!(crate::lower::lower(&fixture.lowering(), BUDGET, &before).is_ok());
             assert!(total(&cached(&fixture)) < BUDGET.0);

@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn object_is_listed_again_when_its_namespace_has_room() {
+    fn object_is_listed_again_when_its_namespace_has_capacity() {
         let cache = ObjectCache::with_budget(MemoryBudget(1));
         let is_refused = |namespace| cache.budget.refusal(&cache.objects(namespace)).is_some();
         let first = entry("first", "1", "1");

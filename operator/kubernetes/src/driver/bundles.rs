@@ -16,7 +16,7 @@ pub(super) async fn exchange(
     objects: &NamespaceObjects,
     nodes: Vec<NodeName>,
 ) -> Received {
-    let before = client.context.reports.of(client.namespace).heard.clone();
+    let before = client.context.reports.of(client.namespace).received.clone();
     let Some(exchange) = &Exchange::new(manifests, &bundles(objects), &before) else {
         return Received::new();
     };
@@ -29,5 +29,5 @@ pub(super) async fn exchange(
         }
         Some((node, answer))
     });
-    exchange.heard(collect_concurrently(requests).await.into_values().collect())
+    exchange.received(collect_concurrently(requests).await.into_values().collect())
 }

@@ -1,4 +1,4 @@
-//! Claims a namespace for this operator, unless another one has its [`mark`] there.
+//! Claims a namespace for this operator, unless another one has its [`namespace_claim`] there.
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
@@ -10,8 +10,8 @@ use crate::apply::{CreateOutcome, Target, WriteError};
 use crate::cache::NamespaceObjects;
 use crate::child::{ChildBuilder, ChildKind};
 use crate::diff::metadata_patch;
-use crate::mark::{self, KIND, NAME};
 use crate::metrics::Failure;
+use crate::namespace_claim::{self, KIND, NAME};
 
 /// Returns whether this operator may reconcile the namespace.
 pub(super) async fn claim(
@@ -20,7 +20,7 @@ pub(super) async fn claim(
     manifests: &NamespaceManifests,
 ) -> Result<bool, WriteError> {
     let namespace = manifests.namespace.as_str();
-    let Some(holder) = write_mark(context, objects, manifests).await? else {
+    let Some(holder) = write_claim(context, objects, manifests).await? else {
         context.foreign.lock().remove(namespace);
         return Ok(true);
     };
@@ -32,8 +32,8 @@ pub(super) async fn claim(
     Ok(false)
 }
 
-/// Creates the mark, or updates its labels. Returns the namespace of the operator that holds the mark, when that is another one.
-async fn write_mark(
+/// Creates the claim, or updates its labels. Returns the namespace of the operator that holds the claim, when that is another one.
+async fn write_claim(
     context: &Context,
     objects: &NamespaceObjects,
     manifests: &NamespaceManifests,
@@ -42,8 +42,8 @@ async fn write_mark(
     let own = &context.settings.operator_namespace;
     let writer = &context.writer;
     let target = Target::of(KIND);
-    let other = |found: &Value| Some(mark::holder(found)).filter(|holder| holder != own);
-    let found = match mark::watched(objects) {
+    let other = |found: &Value| Some(namespace_claim::holder(found)).filter(|holder| holder != own);
+    let found = match namespace_claim::watched(objects) {
         Some(found) => Some(found),
         None => writer.get(namespace, &target, NAME).await?,
     };
@@ -53,7 +53,7 @@ async fn write_mark(
     let Some(consortium) = consortium(manifests) else {
         return Ok(None);
     };
-    let wanted = mark::render(&consortium, own).body;
+    let wanted = namespace_claim::render(&consortium, own).body;
     let written = match &found {
         None => match writer.create(namespace, &target, &wanted).await {
             Ok(CreateOutcome::AlreadyExists) => {
@@ -71,7 +71,7 @@ async fn write_mark(
     };
     match written {
         Ok(()) => context.metrics.count_write(),
-        // A quota or policy that refuses the mark must not stop renewals, nor the statuses that name such refusals.
+        // A quota or policy that refuses the claim must not stop renewals, nor the statuses that name such refusals.
         Err(
             error @ (WriteError::Refused { .. }
             | WriteError::Forbidden { .. }
@@ -81,7 +81,7 @@ async fn write_mark(
             context
                 .metrics
                 .count_failure(Failure::Child(ChildKind::ConfigMap, &error));
-            return Ok(mark::last_writer(objects).filter(|holder| found.is_none() && holder != own));
+            return Ok(namespace_claim::last_writer(objects).filter(|holder| found.is_none() && holder != own));
         }
         Err(error) => return Err(error),
     }
@@ -94,7 +94,7 @@ async fn report(context: &Context, manifests: &NamespaceManifests, holder: &str)
     let own = &context.settings.operator_namespace;
     let text = format!(
         "the operator in {own} leaves this namespace to the one in {holder:?}; to hand it over: {}",
-        mark::handover_command(namespace, own)
+        namespace_claim::handover_command(namespace, own)
     );
     warn!(%namespace, "{text}");
     if let Some(ChildBuilder { owner, .. }) = consortium(manifests) {

@@ -91,7 +91,7 @@ impl Context {
     }
 }
 
-/// The namespaces that had another operator's mark when they were last reconciled, each with that operator's namespace.
+/// The namespaces that had another operator's claim when they were last reconciled, each with that operator's namespace.
 #[derive(Debug, Default)]
 pub struct ForeignNamespaces(Mutex<HashMap<String, String>>);
 

@@ -190,7 +190,7 @@ async fn answers(
     let pod = |node: &NodeName| Some((node.clone(), objects.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
     Some(PollResult {
         pods: reports.keys().filter_map(pod).collect(),
-        heard: super::bundles::exchange(client, manifests, objects, reports.keys().cloned().collect()).await,
+        received: super::bundles::exchange(client, manifests, objects, reports.keys().cloned().collect()).await,
         removals: client.removals(manifests, &reports).await,
         reports,
         chains,
@@ -411,10 +411,10 @@ mod tests {
                 }
             }
         };
-        let rounds = schedule(|_| vec!["well".to_owned(), "silent".to_owned()], poll);
+        let rounds = schedule(|_| vec!["healthy".to_owned(), "silent".to_owned()], poll);
         tokio::select! {
             _ = tokio::time::timeout(PATIENCE, rounds) => panic!("the silent namespace holds up the other"),
-            requests = receiver.take(4).collect::<Vec<_>>() => assert_eq!(requests, ["well", "silent", "well", "well"]),
+            requests = receiver.take(4).collect::<Vec<_>>() => assert_eq!(requests, ["healthy", "silent", "healthy", "healthy"]),
         }
     }
 }

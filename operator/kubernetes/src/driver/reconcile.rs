@@ -34,7 +34,7 @@ const REQUEUE_PAIR: Duration = Duration::from_secs(15);
 const REQUEUE_WAITING: Duration = Duration::from_secs(30);
 /// While a node starts or waits for a restart, a lease is held, or a dry run is valid.
 const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
-/// Every object of a flood changes the refusal in the mark, and a dropped mark is not watched. So it is checked at a fixed rate.
+/// Every object of a flood changes the refusal in the claim, and a dropped claim is not watched. So it is checked at a fixed rate.
 const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
 
 /// Reconciles a namespace once. Returns the delay after which to requeue it.

@@ -9,16 +9,16 @@ use crate::apply::{Target, WriteError};
 use crate::cache::{Kind, NamespaceObjects};
 use crate::child::ChildKind;
 use crate::lower::{closing_patch, is_open};
-use crate::mark;
+use crate::namespace_claim;
 use crate::observe::child;
 
 impl Context {
-    /// Blocks evictions, sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
+    /// Blocks evictions, sets the metric and writes the text into the claim. The first time, it also logs the text and publishes an event.
     pub(super) async fn refuse(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
-        // The mark may be among the dropped objects, so it is read anew.
-        let target = Target::of(mark::KIND);
-        let found = self.writer.get(namespace, &target, mark::NAME).await;
-        if matches!(&found, Ok(Some(found)) if mark::holder(found) != self.settings.operator_namespace) {
+        // The claim may be among the dropped objects, so it is read anew.
+        let target = Target::of(namespace_claim::KIND);
+        let found = self.writer.get(namespace, &target, namespace_claim::NAME).await;
+        if matches!(&found, Ok(Some(found)) if namespace_claim::holder(found) != self.settings.operator_namespace) {
             self.forget(namespace);
             return Ok(());
         }
@@ -37,22 +37,28 @@ impl Context {
         }
         let found = found?;
         self.block_evictions(namespace).await;
-        if found.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
+        if found.is_none_or(|found| found["data"][namespace_claim::REFUSAL] == text) {
             return Ok(());
         }
-        let patch = json!({"data": {mark::REFUSAL: text}});
-        self.writer.merge(namespace, &target, mark::NAME, &patch).await
+        let patch = json!({"data": {namespace_claim::REFUSAL: text}});
+        self.writer
+            .merge(namespace, &target, namespace_claim::NAME, &patch)
+            .await
     }
 
     /// Blocks evictions in a namespace that waits for its own list, if this operator holds it.
     pub(super) async fn protect_unlisted(&self, namespace: &str, objects: &NamespaceObjects) -> Result<(), WriteError> {
         // If the wait lasts, the absence of its series fires AlthingNamespaceWithoutOperator.
         self.metrics.forget(namespace);
-        let found = match mark::watched(objects) {
-            None => self.writer.get(namespace, &Target::of(mark::KIND), mark::NAME).await?,
+        let found = match namespace_claim::watched(objects) {
+            None => {
+                self.writer
+                    .get(namespace, &Target::of(namespace_claim::KIND), namespace_claim::NAME)
+                    .await?
+            }
             cached => cached,
         };
-        if found.is_some_and(|found| mark::holder(&found) == self.settings.operator_namespace) {
+        if found.is_some_and(|found| namespace_claim::holder(&found) == self.settings.operator_namespace) {
             self.block_evictions(namespace).await;
         }
         Ok(())
@@ -85,16 +91,21 @@ impl Context {
         }
     }
 
-    /// Resets the metric and the mark. A failure is only logged, so that a policy that protects the mark stops no renewal.
+    /// Resets the metric and the claim. A failure is only logged, so that a policy that protects the claim stops no renewal.
     pub(super) async fn withdraw_refusal(&self, namespace: &str, objects: &NamespaceObjects) {
         self.metrics.set_over_budget(namespace, false);
-        if mark::watched(objects).is_none_or(|found| found["data"].get(mark::REFUSAL).is_none()) {
+        if namespace_claim::watched(objects).is_none_or(|found| found["data"].get(namespace_claim::REFUSAL).is_none()) {
             return;
         }
-        let patch = json!({"data": {mark::REFUSAL: null}});
+        let patch = json!({"data": {namespace_claim::REFUSAL: null}});
         if let Err(error) = self
             .writer
-            .merge(namespace, &Target::of(mark::KIND), mark::NAME, &patch)
+            .merge(
+                namespace,
+                &Target::of(namespace_claim::KIND),
+                namespace_claim::NAME,
+                &patch,
+            )
             .await
         {
             warn!(%namespace, "{error}");

@@ -29,8 +29,8 @@ use crate::secrets::key_locations;
 
 /// Each listed object queues its namespace. The pause also retries a failed write.
 const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
-/// How often the mark of another operator is read again.
-const MARK_POLL: Duration = Duration::from_secs(30);
+/// How often the claim of another operator is read again.
+const CLAIM_POLL: Duration = Duration::from_secs(30);
 
 pub(super) struct Reconciliation<'a> {
     pub(super) context: &'a Context,
@@ -66,8 +66,8 @@ impl Reconciliation<'_> {
             return Ok(None);
         }
         if !claim(context, &objects, &cached.manifests).await? {
-            // A mark without labels is not watched.
-            context.queue.push_after(namespace, MARK_POLL);
+            // A claim without labels is not watched.
+            context.queue.push_after(namespace, CLAIM_POLL);
             return Ok(None);
         }
         let now = Timestamp::now();
@@ -126,8 +126,8 @@ impl Reconciliation<'_> {
             refused: &self.dry_runs.refusals(),
             now,
         });
-        observed.trial = context.settings.trial;
-        observed.genesis_room = Some(context.cache.budget.genesis_room(objects));
+        observed.canary_period = context.settings.canary_period;
+        observed.genesis_budget = Some(context.cache.budget.genesis_budget(objects));
         observed.secret_faults = super::given::secret_faults(&context.writer, objects, manifests).await?;
         observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
         let live = live_children(objects, &contents);

@@ -1,4 +1,4 @@
-//! ConfigMap with the record of an agency's travelling bundle. The Consortium owns it, because the agency may have no manifest.
+//! ConfigMap with the record of an agency's gossiped bundle. The Consortium owns it, because the agency may have no manifest.
 
 use std::collections::BTreeMap;
 

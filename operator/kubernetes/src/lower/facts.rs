@@ -15,7 +15,7 @@ use crate::names::{self, annotation};
 /// Facts of live children that rendering them again keeps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LiveFacts {
-    /// The image that each node ran well last. It keeps it when its manifest names none: neither another operator nor a field taken out
+    /// The image that each node last ran successfully. It keeps it when its manifest names none: neither another operator nor a field taken out
     /// changes what it runs. Read from the annotation of its ConfigMap, else of its StatefulSet. With the ConfigMap gone and no
     /// note left, it is the image that the operator asked for last; never that of the container, which somebody may have edited.
     pub images: BTreeMap<NodeName, String>,

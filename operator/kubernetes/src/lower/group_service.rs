@@ -106,11 +106,11 @@ pub(crate) fn group_names<'a>(
 ) -> BTreeMap<&'a GroupName, Vec<String>> {
     let mut groups: Vec<_> = manifests.groups.iter().collect();
     groups.sort_by_key(|(name, _)| !live.group_services.contains(*name));
-    let mut room = GROUP_NAMES_BYTES;
+    let mut available = GROUP_NAMES_BYTES;
     let named = groups.into_iter().filter_map(|(name, group)| {
         let mut all = group.spec.service()?.dns_names.clone();
         all.extend(settings.service_names(&names::group_service(name), &manifests.namespace));
-        room = room.checked_sub(all.iter().map(String::len).sum())?;
+        available = available.checked_sub(all.iter().map(String::len).sum())?;
         Some((name, all))
     });
     named.collect()

@@ -17,7 +17,7 @@ pub struct PodProcess {
     pub node_id: NodeId,
     /// Where it listens.
     pub ports: Ports,
-    /// Its container, as its manifest wishes it.
+    /// Its container, as its manifest specifies it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<Container>,
     /// Digest of what it reads only at its start.

@@ -21,7 +21,7 @@ pub struct PollResult {
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
     /// The bundles that nodes hold and no ConfigMap does.
-    pub heard: althing_operator::bundle_gossip::Received,
+    pub received: althing_operator::bundle_gossip::Received,
     /// The uid of the pod that answered last for each node, in this round or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
     /// Nodes that were polled and did not answer in this round.
@@ -127,13 +127,13 @@ fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
         reports,
         chains,
         removals,
-        heard,
+        received,
         pods,
         unanswered: _,
         unresponsive,
     } = new;
     (&old.removals, &old.pods, &old.unresponsive) == (removals, pods, unresponsive)
-        && old.heard.keys().eq(heard.keys())
+        && old.received.keys().eq(received.keys())
         && is_equal_by(&old.reports, reports, is_equivalent_report)
         && is_equal_by(&old.chains, chains, |old, new| old.governance == new.governance)
 }

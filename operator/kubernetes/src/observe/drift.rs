@@ -13,13 +13,13 @@ const OFFER_SECONDS: i64 = 300;
 /// The node whose eviction is asked for now: in turn, each that is alone on a drifted machine. Two budgets are never open together, so
 /// an offer of a machine with more nodes would be of no use.
 pub(super) fn offered(
-    places: &BTreeMap<NodeName, String>,
+    machine_of: &BTreeMap<NodeName, String>,
     machines: &BTreeMap<String, ObservedMachine>,
     now: Timestamp,
 ) -> Option<NodeName> {
     let is_drifted = |name: &String| machines.get(name).is_some_and(|machine| machine.is_drifted);
-    let has_one_node = |name: &String| places.values().filter(|other| *other == name).count() == 1;
-    let wanted: Vec<_> = places
+    let has_one_node = |name: &String| machine_of.values().filter(|other| *other == name).count() == 1;
+    let wanted: Vec<_> = machine_of
         .iter()
         .filter(|(_, it)| is_drifted(it) && has_one_node(it))
         .collect();
@@ -43,22 +43,25 @@ mod tests {
     use crate::testing::{Fixture, node};
 
     /// The machines that Karpenter would pick in the course of all turns, when every one has drifted. Node-N is on `places[N]`.
-    fn replaced(fixture: &mut Fixture, places: [&str; 6]) -> BTreeSet<String> {
-        let places: BTreeMap<_, _> = (0..)
-            .zip(places)
+    fn replaced(fixture: &mut Fixture, machine_of: [&str; 6]) -> BTreeSet<String> {
+        let machine_of: BTreeMap<_, _> = (0..)
+            .zip(machine_of)
             .map(|(i, it)| (node(&format!("node-{i}")), it.to_owned()))
             .collect();
         let drifted = ObservedMachine {
             is_drifted: true,
             ..ObservedMachine::default()
         };
-        let machines = places.values().map(|name| (name.clone(), drifted.clone())).collect();
+        let machines = machine_of
+            .values()
+            .map(|name| (name.clone(), drifted.clone()))
+            .collect();
         let start: Timestamp = "2026-06-01T12:00:00Z".parse().unwrap();
         let placement = placement(&fixture.manifests, &fixture.settings, &fixture.facts);
         let mut picked = BTreeSet::new();
         for turn in 0..6 {
             let now = start + jiff::SignedDuration::from_secs(turn * OFFER_SECONDS);
-            let offer = offered(&places, &machines, now).map(|node| (node, DisruptionReason::MachineDrained));
+            let offer = offered(&machine_of, &machines, now).map(|node| (node, DisruptionReason::MachineDrained));
             fixture.observed.evictions = offer.into_iter().collect();
             let plan = plan_namespace(&fixture.manifests, &fixture.observed, &placement, now);
             let allowed = plan.disruptions.into_iter().filter(|it| it.verdict == Verdict::Allowed);
@@ -68,7 +71,7 @@ mod tests {
             let closed = children
                 .iter()
                 .filter(|it| it.kind == ChildKind::PodDisruptionBudget && !is_open(&it.body));
-            let blocked: BTreeSet<_> = closed.map(|budget| &places[budget.name.as_str()]).collect();
+            let blocked: BTreeSet<_> = closed.map(|budget| &machine_of[budget.name.as_str()]).collect();
             let candidates: Vec<_> = machines
                 .keys()
                 .filter(|name| !blocked.contains(name))

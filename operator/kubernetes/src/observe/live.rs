@@ -28,7 +28,7 @@ pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> L
 /// How long a node is ready with another image before that is the one it keeps.
 const PROVEN_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
-/// The image of every node that runs it, and runs it well where another one was `kept` before. As its pod was requested: another image in
+/// The image of every node that runs it, and runs it successfully where another one was `kept` before. As its pod was requested: another image in
 /// the pod is somebody's edit.
 pub fn proven_images(
     objects: &NamespaceObjects,

@@ -58,7 +58,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         processes: pods.processes(),
         runs: pods.runs(),
         // The driver knows the settings.
-        trial: jiff::SignedDuration::ZERO,
+        canary_period: jiff::SignedDuration::ZERO,
         stopping: pods.stopping(),
         reports: input.poll.reports.clone(),
         tls: shown(input),
@@ -82,14 +82,14 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         ended: ended(input.objects),
         keeps_group_files: false,
         // The driver knows the budget.
-        genesis_room: None,
+        genesis_budget: None,
         orphaned_ledgers: BTreeSet::new(),
         started: BTreeSet::new(),
         opening: BTreeSet::new(),
         checkpoint_reports: BTreeMap::new(),
         accepted: accepted(input),
         bundles: bundles(input.objects),
-        heard: input.poll.heard.clone(),
+        received: input.poll.received.clone(),
         problems: pods.troubles(),
         statuses: status::read_all(input.manifests),
         genesis,
@@ -154,7 +154,7 @@ fn genesis(objects: &NamespaceObjects) -> BTreeMap<GroupName, String> {
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
 }
 
-/// The records of travelling bundles.
+/// The records of gossiped bundles.
 pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String> {
     let record = |name: &str| {
         let agency = AgencyName::new(name.strip_prefix("agency.")?.strip_suffix(".bundle")?).ok()?;

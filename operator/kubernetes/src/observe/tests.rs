@@ -23,7 +23,7 @@ use crate::node_client::PollResult;
 use crate::secrets::{SecretContents, key_locations, texts};
 use crate::testing::{Fixture, node};
 
-const NO_ROOM: &str = "0/1 nodes are available: 1 Insufficient memory. no new claims to deallocate";
+const NO_CAPACITY: &str = "0/1 nodes are available: 1 Insufficient memory. no new claims to deallocate";
 const NO_VOLUME: &str = "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found";
 const NO_CLASS: &str = "storageclass.storage.k8s.io \"no-such-class\" not found";
 const QUOTA: &str =
@@ -148,12 +148,12 @@ fn expected(kind: PodProblemKind, message: &str) -> Option<(PodProblemKind, Stri
 }
 
 #[test]
-fn a_pod_without_room_is_unschedulable_though_its_claim_waits() {
+fn a_pod_without_capacity_is_unschedulable_though_its_claim_waits() {
     let mut node_0 = NodeFixture::new();
-    node_0.pod(BEFORE, Some(NO_ROOM));
-    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, NO_ROOM));
+    node_0.pod(BEFORE, Some(NO_CAPACITY));
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, NO_CAPACITY));
     node_0.claim("Bound");
-    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, NO_ROOM));
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, NO_CAPACITY));
     let disk = "0/1 nodes are available: 1 Insufficient ephemeral-storage.";
     node_0.pod(BEFORE, Some(disk));
     assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, disk));

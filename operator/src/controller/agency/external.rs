@@ -113,7 +113,7 @@ fn accepted(
         client_authority: None,
         attestation: external.and_then(|external| external.attestation.clone()),
         genesis: external.map(|external| external.genesis.clone()).unwrap_or_default(),
-        wishes: external.map(|external| external.wishes.clone()).unwrap_or_default(),
+        requests: external.map(|external| external.requests.clone()).unwrap_or_default(),
         held: None,
     })
 }
@@ -146,7 +146,7 @@ fn check_attested(
     }
     attestation::check_genesis(&external.genesis, key)?;
     let owner = |node: &str| Some(ctx.manifests.nodes.get(node)?.spec.agency.as_str());
-    attestation::check_wishes(agency.name.as_str(), &external.wishes, key, owner)
+    attestation::check_requests(agency.name.as_str(), &external.requests, key, owner)
 }
 
 fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
@@ -179,7 +179,7 @@ pub(super) fn in_force(
         client_authority: None,
         attestation: known.and_then(|facts| facts.attestation.clone()),
         genesis: vec![],
-        wishes: vec![],
+        requests: vec![],
         held: Some(hold),
     })
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedWishes};
+use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
 use althing_types::{Address, NodeId};
 
 use super::clients;
@@ -45,7 +45,7 @@ pub struct AgencyFacts {
     /// Somebody else's: the genesis hashes it signed, all checked.
     pub genesis: Vec<SignedGenesis>,
     /// Somebody else's: what it asks for, all checked.
-    pub wishes: Vec<SignedWishes>,
+    pub requests: Vec<SignedRequests>,
     /// Why the sdk and admin certificates are pending, or why the manifest is refused and the earlier facts apply. Does not block the
     /// agency's nodes.
     pub held: Option<Hold>,
@@ -97,7 +97,7 @@ pub fn plan(
                 client_authority,
                 attestation: None,
                 genesis: vec![],
-                wishes: vec![],
+                requests: vec![],
                 held: keyless.into_iter().chain(held.into_iter().flatten()).next().or(waits),
             })
         }

@@ -4,8 +4,8 @@
 use std::str::FromStr;
 
 use althing_crds::v1alpha1::{
-    AgencyStatus, AgencyWishes, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
-    GroupStatus, NodeStatus, SignedWishes,
+    AgencyRequests, AgencyStatus, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
+    GroupStatus, NodeStatus, SignedRequests,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition as LiveCondition, Time};
 use serde::Deserialize;
@@ -44,7 +44,7 @@ impl From<&AgencyStatus> for StatusFacts {
             trust: status.trust.clone(),
             bundle: status.bundle,
             source: status.source,
-            asks: status.wishes.clone(),
+            asks: status.requests.clone(),
             attestation: status.attestation.clone(),
             ..Self::default()
         }
@@ -70,7 +70,7 @@ impl From<&GroupStatus> for StatusFacts {
             changes: status.changes.iter().filter_map(change).collect(),
             attestations: status.attestations.iter().filter_map(signed).collect(),
             checkpoints: status.attestations.iter().filter_map(checkpoint).collect(),
-            wishes: status.wishes.iter().filter_map(agency_wishes).collect(),
+            requests: status.requests.iter().filter_map(agency_requests).collect(),
             ..Self::default()
         }
     }
@@ -136,8 +136,8 @@ fn checkpoint(live: &GenesisAttestation) -> Option<(AgencyName, String)> {
     Some((AgencyName::new(live.agency.as_str()).ok()?, live.checkpoint.clone()?))
 }
 
-fn agency_wishes(live: &AgencyWishes) -> Option<(AgencyName, SignedWishes)> {
-    Some((AgencyName::new(live.agency.as_str()).ok()?, live.wishes.clone()))
+fn agency_requests(live: &AgencyRequests) -> Option<(AgencyName, SignedRequests)> {
+    Some((AgencyName::new(live.agency.as_str()).ok()?, live.requests.clone()))
 }
 
 /// Converts a governance change from a Group's stored status. Returns `None` if its stage is unknown or a vote count is

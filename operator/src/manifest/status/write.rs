@@ -1,8 +1,8 @@
 //! Converts an [`ObjectStatus`] into the status type of its manifest kind, within the size limits of the CRD schemas.
 
 use althing_crds::v1alpha1::{
-    AgencyStatus, AgencyWishes, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
-    GroupStatus, NodeStatus, SignedWishes,
+    AgencyRequests, AgencyStatus, Attestation, BridgeStatus, ChangeStatus, ConsortiumStatus, GenesisAttestation,
+    GroupStatus, NodeStatus, SignedRequests,
 };
 use althing_types::NodeId;
 use jiff::Timestamp;
@@ -64,7 +64,7 @@ impl From<&StatusFacts> for AgencyStatus {
             trust: facts.trust.clone(),
             bundle: facts.bundle,
             source: facts.source,
-            wishes: facts.asks.clone(),
+            requests: facts.asks.clone(),
             attestation: facts.attestation.clone(),
             ..Self::default()
         }
@@ -94,7 +94,7 @@ impl From<&StatusFacts> for GroupStatus {
                 .take(MEMBERS_MAX)
                 .map(|it| signed(facts, it))
                 .collect(),
-            wishes: facts.wishes.iter().take(MEMBERS_MAX).map(agency_wishes).collect(),
+            requests: facts.requests.iter().take(MEMBERS_MAX).map(agency_requests).collect(),
             ..Self::default()
         }
     }
@@ -137,10 +137,10 @@ fn signed(facts: &StatusFacts, (agency, attestation): (&AgencyName, &Attestation
     }
 }
 
-fn agency_wishes((agency, wishes): (&AgencyName, &SignedWishes)) -> AgencyWishes {
-    AgencyWishes {
+fn agency_requests((agency, requests): (&AgencyName, &SignedRequests)) -> AgencyRequests {
+    AgencyRequests {
         agency: agency.to_string(),
-        wishes: wishes.clone(),
+        requests: requests.clone(),
     }
 }
 

@@ -54,10 +54,10 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
             .collect(),
         ..Arrivals::default()
     };
-    let heard = ctx.observed.heard.values();
-    let heard = heard.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
-    let mut heard: Vec<_> = heard.collect();
-    heard.sort_by_key(|(bundle, certificate)| Reverse((certificate.facts.not_before, bundle.sequence)));
+    let received = ctx.observed.received.values();
+    let received = received.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
+    let mut received: Vec<_> = received.collect();
+    received.sort_by_key(|(bundle, certificate)| Reverse((certificate.facts.not_before, bundle.sequence)));
     let keys: Vec<_> = ctx
         .manifests
         .agencies
@@ -65,7 +65,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
         .filter_map(|name| Some((key_of(ctx, name)?, name)))
         .collect();
     let mut unknown = 0;
-    for (bundle, certificate) in &heard {
+    for (bundle, certificate) in &received {
         let Some(key) = certificate.facts.key() else { continue };
         // An outside authority may have rewritten the subject, so a declared agency is found by its key.
         let declared = keys
@@ -240,7 +240,7 @@ impl Arrival<'_> {
         attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest })?;
         attestation::check_genesis(&facts.genesis, key)?;
         let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
-        attestation::check_wishes(name, &facts.wishes, key, owner)?;
+        attestation::check_requests(name, &facts.requests, key, owner)?;
         for (node, external) in &contents.nodes {
             if let Some(Err(error)) = external
                 .certificate

@@ -1,6 +1,6 @@
 //! Bundles that came from peers. `admit` decides which are stored, and `overlay` puts stored facts in force at the next plan.
 //!
-//! Travel widens no trust: only the key that a manifest pins speaks for an agency, and only about objects that manifests declare.
+//! Gossip does not extend trust: only the key that a manifest pins speaks for an agency, and only about objects that manifests declare.
 
 mod admit;
 mod overlay;

@@ -160,13 +160,13 @@ fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
             .find(|it| it.group == entry.group && it.hash == entry.hash);
         entry.document = same.and_then(|it| it.document.clone());
     }
-    let wishes = newest(&written.wishes, &stored.wishes, |it| {
+    let requests = newest(&written.requests, &stored.requests, |it| {
         (&it.group, it.attestation.sequence)
     });
     let is_newer = sequence(stored.attestation.as_ref()) > sequence(written.attestation.as_ref());
     ExternalAgency {
         genesis,
-        wishes,
+        requests,
         ..if is_newer { stored } else { written.clone() }
     }
 }

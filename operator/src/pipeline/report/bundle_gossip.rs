@@ -40,11 +40,11 @@ pub(crate) fn describe(
                 .and_then(|it| it.spec.external.as_ref());
             status.facts.asks = known
                 .filter(|_| is_from_peers)
-                .map(|it| it.wishes.clone())
+                .map(|it| it.requests.clone())
                 .unwrap_or_default();
             refusal = refusal.or_else(|| arrivals.refusals.get(name));
             signed
-                .untravelled
+                .gossip_faults
                 .get(name)
                 .into_iter()
                 .for_each(|why| status.add_note(why));

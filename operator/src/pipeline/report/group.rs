@@ -57,7 +57,7 @@ impl StatusContext<'_> {
             facts.genesis_hash = Some(group.genesis.hash);
             self.record_attestations(name, &mut facts);
             self.record_archive(name, &mut facts);
-            facts.wishes = self.signed.wishes.get(name).cloned().unwrap_or_default();
+            facts.requests = self.signed.requests.get(name).cloned().unwrap_or_default();
             // A vote plan exists only if the reported chain has this Group's genesis.
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());

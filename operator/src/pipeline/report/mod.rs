@@ -24,7 +24,7 @@ use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::accepted::Refusals;
 use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
-use crate::pipeline::revocations::CutOffs;
+use crate::pipeline::revocations::RevocationsByConsortium;
 use crate::pipeline::runtimes::NodeRuntimes;
 use crate::pipeline::signing::Signatures;
 use crate::pki::{renewal, request};
@@ -41,7 +41,7 @@ pub(crate) struct StatusContext<'a> {
     pub(crate) outcomes: &'a Outcomes,
     pub(crate) signed: &'a Signatures,
     pub(crate) checkpoints: &'a Checkpoints<'a>,
-    pub(crate) cut_offs: &'a CutOffs,
+    pub(crate) revocations: &'a RevocationsByConsortium,
     /// The manifests that are not in force, with the reasons.
     pub(crate) refused: &'a Refusals,
     pub(crate) runtimes: &'a NodeRuntimes,
@@ -208,7 +208,7 @@ impl StatusContext<'_> {
     /// Whether the nodes follow what is trusted and what is no more.
     fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
         let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;
-        let revoked = &self.cut_offs.get(name)?.waiting;
+        let revoked = &self.revocations.get(name)?.waiting;
         let (reason, waiting) = if chain.waiting.is_empty() {
             (Reason::RevocationWaits, revoked.clone())
         } else {

@@ -255,7 +255,7 @@ impl StatusContext<'_> {
             );
         }
         let group_as = |role| self.groups_reported(name).find(|(_, it)| it.role == Some(role));
-        // A node runs a group until its next restart, also after the wish to join has been taken back.
+        // A node runs a group until its next restart, also after the request to join has been taken back.
         let is_withdrawn = |id: &GroupId| {
             let mut groups = self.ctx.manifests.groups.iter();
             groups.any(|(group, object)| {

@@ -69,7 +69,7 @@ impl StatusContext<'_> {
         let (last, _) = self.snapshot.last_images.get(name)?;
         let next = image(self.ctx.manifests, name).filter(|next| self.snapshot.has_pods && *next != last)?;
         Some(format!(
-            "; it then starts with {next} instead of {last}, without a trial"
+            "; it then starts with {next} instead of {last}, without a canary period"
         ))
     }
 

@@ -45,7 +45,7 @@ impl Outcomes {
             trust: None,
             attestation: None,
             genesis: vec![],
-            wishes: vec![],
+            requests: vec![],
         };
         let mut signing = signing_of(ctx, identity);
         let known = ctx.facts(&ObjectRef::Agency(name.clone()));

@@ -40,15 +40,15 @@ pub(super) fn continue_after(
             .genesis
             .iter()
             .map(|it| (format!("Group/{}", it.group), &it.attestation));
-        let wishes = facts
-            .wishes
+        let requests = facts
+            .requests
             .iter()
             .map(|it| (format!("Wishes/{}", it.group), &it.attestation));
         let own = facts.attestation.iter().map(|it| (format!("Agency/{agency}"), it));
         for (object, attestation) in own
             .chain(nodes)
             .chain(genesis)
-            .chain(wishes)
+            .chain(requests)
             .chain([(object(agency), &whole)])
         {
             signing.continue_after(object, attestation);
@@ -85,7 +85,7 @@ pub(super) fn sign(
             "its bundle has {} bytes, and nodes pass on {BUNDLE_BYTES_MAX} at most; send partners the file of bundle export",
             bundle.bytes()
         );
-        signed.untravelled.insert(agency.name.clone(), why);
+        signed.gossip_faults.insert(agency.name.clone(), why);
         return None;
     }
     if last.is_none_or(|it| it.facts != bundle.digest()) {
@@ -129,8 +129,8 @@ fn contents(
     let genesis = shared
         .iter()
         .filter_map(|(group, _)| signed_genesis(ctx, outcomes, group, signing));
-    let wishes = signed
-        .wishes
+    let requests = signed
+        .requests
         .values()
         .filter_map(|of_group| of_group.get(name).cloned());
     let facts = ExternalAgency {
@@ -140,7 +140,7 @@ fn contents(
         trust,
         attestation: Some(attestation),
         genesis: genesis.take(GROUPS_MAX).collect(),
-        wishes: wishes.take(GROUPS_MAX).collect(),
+        requests: requests.take(GROUPS_MAX).collect(),
     };
     Some(Contents {
         consortium: agency.consortium.clone(),

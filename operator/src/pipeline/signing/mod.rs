@@ -3,13 +3,13 @@
 
 mod applicant;
 mod bundle;
+mod requests;
 mod trust;
-mod wishes;
 
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{
-    AgencyTrust, Attestation, ExternalAgency, ExternalNode, Revocations, ServiceType, SignedWishes,
+    AgencyTrust, Attestation, ExternalAgency, ExternalNode, Revocations, ServiceType, SignedRequests,
 };
 use althing_types::Address;
 use althing_types::config::PeerAddress;
@@ -27,7 +27,7 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 
-/// The bytes of all checkpoints that one agency signs, so that its bundle stays small enough to travel. The schemas have the same bound.
+/// The bytes of all checkpoints that one agency signs, so that its bundle stays small enough to be gossiped. The schemas have the same bound.
 const CHECKPOINT_BYTES_MAX: usize = 48 << 10;
 
 /// The attestations that are up to date; pending ones are absent.
@@ -39,11 +39,11 @@ pub(crate) struct Signatures {
     /// The attestations of genesis hashes, each with the checkpoint that it covers.
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
     /// The requests of local agencies without a seat.
-    pub(crate) wishes: BTreeMap<GroupName, BTreeMap<AgencyName, SignedWishes>>,
-    /// The travelling bundles of own agencies.
+    pub(crate) requests: BTreeMap<GroupName, BTreeMap<AgencyName, SignedRequests>>,
+    /// The gossiped bundles of own agencies.
     pub(crate) bundles: BTreeMap<AgencyName, SignedBundle>,
-    /// The reason why an own agency's bundle cannot travel.
-    pub(crate) untravelled: BTreeMap<AgencyName, String>,
+    /// The reason why an own agency's bundle cannot be gossiped.
+    pub(crate) gossip_faults: BTreeMap<AgencyName, String>,
     /// Where others dial own nodes.
     pub(crate) addresses: BTreeMap<NodeName, String>,
     /// The registrar's lists, as other namespaces take them.
@@ -131,7 +131,7 @@ impl Outcomes {
         signing: &mut AttestationPlanner,
         signed: &mut Signatures,
     ) {
-        let mut room = CHECKPOINT_BYTES_MAX;
+        let mut available = CHECKPOINT_BYTES_MAX;
         for group in self
             .groups
             .values()
@@ -142,12 +142,12 @@ impl Outcomes {
             let last = signing.last(&ObjectRef::Group(name.clone()).to_string());
             let last = last.and_then(|it| it.checkpoint.as_deref());
             let checkpoint = checkpoints.and_then(|all| all.get(name)?.text_to_sign(&agency.name, last));
-            let checkpoint = checkpoint.filter(|text| text.len() <= room);
-            room -= checkpoint.as_ref().map_or(0, String::len);
+            let checkpoint = checkpoint.filter(|text| text.len() <= available);
+            available -= checkpoint.as_ref().map_or(0, String::len);
             sign_genesis(ctx, agency, group, checkpoint, signing, signed);
             let chain = self.chains(ctx).find(|(known, _)| known.group.name == group.group.name);
             let chain = chain.map(|(_, chain)| &chain.view.governance);
-            wishes::sign(ctx, agency, group, chain, signing, signed);
+            requests::sign(ctx, agency, group, chain, signing, signed);
         }
     }
 
@@ -159,9 +159,9 @@ impl Outcomes {
         let genesis = &object.spec.genesis;
         let agreed = object.spec.agreed.as_ref();
         let seats = genesis.committee.iter().flat_map(|committee| &committee.seats);
-        let wished = agreed.into_iter().flat_map(|agreed| &agreed.committee);
-        let wished = wished.filter(|seat| seat.weight > 0).map(|seat| &seat.agency);
-        let mut seats = seats.map(|seat| &seat.agency).chain(wished);
+        let requested = agreed.into_iter().flat_map(|agreed| &agreed.committee);
+        let requested = requested.filter(|seat| seat.weight > 0).map(|seat| &seat.agency);
+        let mut seats = seats.map(|seat| &seat.agency).chain(requested);
         let mut members = group.group.members.iter();
         seats.any(|seat| seat == agency.name.as_str())
             || members.any(|node| {
@@ -203,7 +203,7 @@ fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Attestatio
         trust: None,
         attestation: None,
         genesis: vec![],
-        wishes: vec![],
+        requests: vec![],
     };
     external.trust = trust::trust(ctx, agency, &external, signing);
     let statement = Statement::agency(agency.name.as_str(), agency.consortium.as_str(), &external);

@@ -5,7 +5,7 @@
 
 use jiff::Timestamp;
 
-use super::{DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSnapshot, Rule, Sealer, trial};
+use super::{DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSnapshot, Rule, Sealer, canary};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
@@ -201,11 +201,11 @@ impl<'a> Budget<'a> {
     /// action take precedence over those that resolve by themselves.
     fn decide(self, request: DisruptionRequest<'a>) -> LeaseDecision {
         let DisruptionRequest { node, now, .. } = request;
-        let refusal = trial::stopped(self.snapshot, node, now)
+        let refusal = canary::stopped(self.snapshot, node, now)
             .or_else(|| self.announced_pause_only(request))
             .or_else(|| self.in_sync_first(request))
             .or_else(|| self.new_image_proven_first(request))
-            .or_else(|| trial::under_way(self.snapshot, node, now))
+            .or_else(|| canary::under_way(self.snapshot, node, now))
             .or_else(|| self.quorum_first(request));
         match refusal {
             None => LeaseDecision::Granted,

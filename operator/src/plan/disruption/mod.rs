@@ -12,22 +12,22 @@
 //! chain (spec/governance.md 2). Both checks are made through the [`Leases`] trait.
 
 mod budget;
+mod canary;
 mod decide;
 mod lease;
 mod reports;
 mod rule;
 mod snapshot;
-mod trial;
 
 use serde::{Deserialize, Serialize};
 
 pub use budget::Budget;
+pub use canary::{CANARY_SECONDS, images};
 pub use decide::{Candidate, decide};
 pub use lease::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeaseNode, LeasePlan};
 pub use reports::{DeclaredGroup, take_snapshot};
 pub use rule::{LeaseDecision, Leases, Rule};
 pub use snapshot::{DesiredNode, GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
-pub use trial::{TRIAL_SECONDS, images};
 
 use crate::name::NodeName;
 

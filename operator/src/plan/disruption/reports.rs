@@ -83,7 +83,7 @@ pub fn take_snapshot(
         // A process that was told to stop can end at any moment, like one that may be evicted.
         evictable: &observed.evictable | &observed.stopping,
         suspended: BTreeSet::new(),
-        trial: observed.trial,
+        canary_period: observed.canary_period,
         has_pods: observed.queries_nodes,
         unanswered: unanswered.chain(&observed.unconfirmed).cloned().collect(),
     }

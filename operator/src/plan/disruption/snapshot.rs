@@ -29,7 +29,7 @@ pub struct NamespaceSnapshot {
     /// The local nodes that manifests suspend, whether or not they have stopped yet.
     pub suspended: BTreeSet<NodeName>,
     /// The canary period: how long one node must run a new image before a second gets it.
-    pub trial: SignedDuration,
+    pub canary_period: SignedDuration,
     /// Whether the nodes run in Kubernetes pods. This selects the commands that messages suggest.
     pub has_pods: bool,
 }

@@ -25,7 +25,7 @@ struct Expected {
 impl World {
     /// The next changes that are declared by agencies with a combined weight above the threshold.
     fn expected(&self) -> Vec<Expected> {
-        let mut by_wish = BTreeMap::<_, Expected>::new();
+        let mut by_request = BTreeMap::<_, Expected>::new();
         for (who, agency) in self.agencies.iter().enumerate() {
             for entry in &agency.manifest {
                 let subject = entry.request.subject();
@@ -40,7 +40,7 @@ impl World {
                     number: intent.0,
                     force: entry.force,
                 };
-                let expected = by_wish.entry((subject.clone(), intent)).or_insert(Expected {
+                let expected = by_request.entry((subject.clone(), intent)).or_insert(Expected {
                     subject,
                     ballot,
                     who: vec![],
@@ -49,7 +49,7 @@ impl World {
             }
         }
         let weight = |who: &usize| self.agencies[*who].seat.weight;
-        let all = by_wish.into_values();
+        let all = by_request.into_values();
         all.filter(|expected| self.is_enough(expected.who.iter().map(weight)))
             .collect()
     }

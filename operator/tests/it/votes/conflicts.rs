@@ -49,10 +49,10 @@ fn vote_gives_a_note_and_only_a_conflicting_edit_is_refused() {
     assert!(!ready.message.contains("since a vote"), "{}", ready.message);
 }
 
-fn set_places(fixture: &mut Fixture, node: &str, places: &str) {
+fn set_peer_limit(fixture: &mut Fixture, node: &str, limit: &str) {
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         let settings = &mut namespace.nodes.get_mut(node).unwrap().spec.settings;
-        settings.insert("p2p.max_nodes_limit".to_owned(), places.to_owned());
+        settings.insert("p2p.max_nodes_limit".to_owned(), limit.to_owned());
     });
 }
 
@@ -66,23 +66,23 @@ fn assert_says(plan: &NamespacePlan, object: &str, kind: ConditionType, words: &
 }
 
 #[test]
-fn places_are_counted_over_all_groups_of_a_sealer() {
+fn peer_slots_are_counted_over_all_groups_of_a_sealer() {
     let mut fixture = Fixture::new();
-    set_places(&mut fixture, "node-3", "3");
+    set_peer_limit(&mut fixture, "node-3", "3");
     let plan = fixture.plan();
     let words = "as a sealer of group-1, group-2 the node must reach 4 other sealers";
     assert_says(&plan, "Node/node-3", ConditionType::Stalled, words);
     assert!(plan.disruptions.is_empty());
 
-    set_places(&mut fixture, "node-3", "4");
+    set_peer_limit(&mut fixture, "node-3", "4");
     let stalled = condition(&fixture.plan(), "Node/node-3", ConditionType::Stalled);
     assert_eq!(stalled.status, ConditionStatus::False);
 }
 
 #[test]
-fn wish_gets_no_vote_while_its_sealer_lacks_places() {
+fn request_gets_no_vote_while_its_sealer_lacks_peer_slots() {
     let mut fixture = Fixture::new();
-    set_places(&mut fixture, "node-4", "1");
+    set_peer_limit(&mut fixture, "node-4", "1");
     fixture.plan();
     fixture.declare(member("node-4", "Sealer", 1));
     let plan = fixture.plan();
@@ -90,14 +90,14 @@ fn wish_gets_no_vote_while_its_sealer_lacks_places() {
     assert_says(&plan, "Group/group-1", ConditionType::Stalled, words);
     assert!(plan.acts.is_empty());
 
-    set_places(&mut fixture, "node-4", "4");
+    set_peer_limit(&mut fixture, "node-4", "4");
     assert!(!fixture.plan().acts.is_empty());
 }
 
 #[test]
-fn sealer_from_elsewhere_gives_a_note_on_places_and_no_hold() {
+fn sealer_from_elsewhere_gives_a_note_on_peer_slots_and_no_hold() {
     let mut fixture = Fixture::new();
-    set_places(&mut fixture, "node-3", "4");
+    set_peer_limit(&mut fixture, "node-3", "4");
     fixture.plan();
     let mut genesis = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
     let sealers = [genesis.genesis.sealers.as_slice(), &[NodeId::new([9; 64])]].concat();
@@ -119,7 +119,7 @@ fn refusal_says_when_its_value_is_that_of_the_genesis() {
         ConditionType::Stalled,
         "of the genesis count",
     );
-    set_places(&mut fixture, "node-0", "2");
+    set_peer_limit(&mut fixture, "node-0", "2");
     assert_says(
         &fixture.plan(),
         "Node/node-0",

@@ -299,13 +299,13 @@ pub(crate) fn is_calm(look: &NamespaceSnapshot) -> bool {
 }
 
 /// Whether a node is in sync, or says that it joins a group that has yet to list it: as in the Group, a wait for votes is no disturbance.
-/// The node learns of both the wish and its admission later than the Group, and until then its status is about to change.
+/// The node learns of both the request and its admission later than the Group, and until then its status is about to change.
 fn is_in_its_groups(look: &NamespaceSnapshot, node: &Value) -> bool {
     let items = |list: &Value| list.as_array().cloned().unwrap_or_default();
     let is_joined = |group: &&Value| {
-        let is_wish = |it: &Value| it["node"] == node["metadata"]["name"] && it["role"] != "Free";
+        let is_request = |it: &Value| it["node"] == node["metadata"]["name"] && it["role"] != "Free";
         let lists = |role: &str| items(&group["status"][role]).contains(&node["status"]["nodeId"]);
-        items(&group["spec"]["agreed"]["members"]).iter().any(is_wish) && !lists("sealers") && !lists("observers")
+        items(&group["spec"]["agreed"]["members"]).iter().any(is_request) && !lists("sealers") && !lists("observers")
     };
     let joined = ours(look)
         .filter(is_joined)

@@ -386,7 +386,7 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
         let differences = fixture.lowering().volume_differences(&node("node-0"));
         (size.as_str().unwrap().to_owned(), differences.concat())
     };
-    let wish = |fixture: &mut Fixture, size: &str| {
+    let request = |fixture: &mut Fixture, size: &str| {
         fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.storage = storage(size, None);
     };
     let has = |fixture: &mut Fixture, request: &str, capacity: &str| {
@@ -400,16 +400,16 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
     assert_eq!(size(&fixture), ("10Gi".to_owned(), String::new()));
     has(&mut fixture, "20Gi", "20Gi");
     assert_eq!(size(&fixture).0, "20Gi");
-    wish(&mut fixture, "5Gi");
+    request(&mut fixture, "5Gi");
     let (kept, said) = size(&fixture);
     assert!(kept == "20Gi" && said.contains("never shrinks"), "{kept} {said}");
-    wish(&mut fixture, "20Ti");
+    request(&mut fixture, "20Ti");
     let (asked, said) = size(&fixture);
     assert!(asked == "20Ti" && said.contains("is to have 20Ti"), "{asked} {said}");
     has(&mut fixture, "20Ti", "20Gi");
-    wish(&mut fixture, "30Gi");
+    request(&mut fixture, "30Gi");
     assert_eq!(size(&fixture).0, "30Gi");
-    wish(&mut fixture, "20Gi");
+    request(&mut fixture, "20Gi");
     assert_eq!(size(&fixture), ("20Ti".to_owned(), String::new()), "as good as it gets");
     has(&mut fixture, "1Gi", "1Gi");
     fixture.facts.volumes.get_mut(&node("node-0")).unwrap().capacity = None;

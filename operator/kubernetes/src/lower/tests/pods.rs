@@ -37,7 +37,7 @@ fn image_prefers_manifest_then_last_good_then_default() {
     assert_eq!(
         image(&mut fixture, None),
         (json!(first), json!(first)),
-        "it never ran well"
+        "it never ran successfully"
     );
     image(&mut fixture, Some("mine:1"));
     fixture.prove_images();
@@ -49,7 +49,7 @@ fn image_prefers_manifest_then_last_good_then_default() {
 }
 
 #[test]
-fn an_image_that_never_ran_well_is_not_kept() {
+fn an_image_that_never_ran_successfully_is_not_kept() {
     let mut fixture = Fixture::four_agencies();
     fixture.facts.images.clear();
     fixture.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
@@ -94,7 +94,7 @@ fn image_is_kept_when_the_config_map_is_deleted() {
 }
 
 #[test]
-fn image_note_is_cleared_when_the_next_image_has_run_well() {
+fn image_note_is_cleared_when_the_next_image_has_run_successfully() {
     let mut fixture = Fixture::four_agencies();
     image(&mut fixture, Some("node:2"));
     let live = applied(&fixture.children());

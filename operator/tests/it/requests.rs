@@ -1,8 +1,8 @@
 //! An agency without a seat can only request changes (spec/governance.md 1); its bundle carries the requests.
 
-use althing_crds::v1alpha1::{Agency, MemberRole, SignedWishes, WishedSeat};
+use althing_crds::v1alpha1::{Agency, MemberRole, RequestedSeat, SignedRequests};
 use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceOutcome, Role};
-use althing_operator::controller::attestation::{Statement, wishes_text};
+use althing_operator::controller::attestation::{Statement, requests_text};
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::governance::{Call, ChainView, Stage};
 use althing_operator::manifest::Manifests;
@@ -71,9 +71,9 @@ impl Fixture {
         self.edge.converge(&all, "trade", now()).1
     }
 
-    fn wishes(&mut self) -> Option<SignedWishes> {
+    fn requests(&mut self) -> Option<SignedRequests> {
         let plan = self.plan();
-        facts(&plan, &ObjectRef::Group(group())).wishes.remove(&agency_d())
+        facts(&plan, &ObjectRef::Group(group())).requests.remove(&agency_d())
     }
 
     fn id(&self, name: &str) -> NodeId {
@@ -85,8 +85,8 @@ impl Fixture {
         self.edge.keys[&identity].public().account().unwrap()
     }
 
-    /// Agency D becomes somebody else's, node-5 its node, and its bundle carries these wishes.
-    fn read_from_elsewhere(&mut self, wishes: Vec<SignedWishes>) {
+    /// Agency D becomes somebody else's, node-5 its node, and its bundle carries these requests.
+    fn read_from_elsewhere(&mut self, requests: Vec<SignedRequests>) {
         let plan = self.plan();
         let reported = facts(&plan, &ObjectRef::Agency(agency_d()));
         let of_node = facts(&plan, &ObjectRef::Node(node("node-5")));
@@ -94,7 +94,7 @@ impl Fixture {
             "consortium": "trade",
             "external": {
                 "certificate": reported.certificate, "governanceAccount": reported.governance_account.unwrap().to_string(),
-                "attestation": reported.attestation, "wishes": wishes,
+                "attestation": reported.attestation, "requests": requests,
             },
         });
         let of_node = json!({
@@ -113,12 +113,14 @@ impl Fixture {
         self.edge.observed.processes.remove("node-5");
     }
 
-    fn signed(&self, members: Value) -> SignedWishes {
+    fn signed(&self, members: Value) -> SignedRequests {
         let members: Vec<_> = serde_json::from_value(members).unwrap();
-        let text = wishes_text(&members, None);
-        SignedWishes {
+        let text = requests_text(&members, None);
+        SignedRequests {
             group: group().to_string(),
-            attestation: self.edge.attestation("agency-d", &Statement::wishes("group-2", &text)),
+            attestation: self
+                .edge
+                .attestation("agency-d", &Statement::requests("group-2", &text)),
             members,
             seat: None,
         }
@@ -151,20 +153,23 @@ fn seatless_agency_requests_only_its_own_nodes_and_seat() {
     let plan = fixture.plan();
     let of_group = facts(&plan, &ObjectRef::Group(group()));
     assert!(
-        !of_group.wishes.contains_key("agency-b") && !of_group.wishes.contains_key("agency-c"),
+        !of_group.requests.contains_key("agency-b") && !of_group.requests.contains_key("agency-c"),
         "who has a seat votes"
     );
-    let wishes = &of_group.wishes[&agency_d()];
-    assert_eq!((wishes.members.len(), wishes.members[0].node.as_str()), (1, "node-5"));
-    assert_eq!(wishes.seat.map(|seat| (seat.weight, seat.change)), Some((1, 1)));
+    let requests = &of_group.requests[&agency_d()];
+    assert_eq!(
+        (requests.members.len(), requests.members[0].node.as_str()),
+        (1, "node-5")
+    );
+    assert_eq!(requests.seat.map(|seat| (seat.weight, seat.change)), Some((1, 1)));
 }
 
 #[test]
-fn wish_is_withdrawn_when_granted() {
+fn request_is_withdrawn_when_granted() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"members": [{"node": "node-5", "role": "Observer", "change": 1}]}));
     fixture.publish_reports();
-    assert!(fixture.wishes().is_some());
+    assert!(fixture.requests().is_some());
     let ballot = Ballot {
         request: ChangeRequest::Role(fixture.id("node-5"), Role::Observer),
         number: 1,
@@ -182,15 +187,15 @@ fn wish_is_withdrawn_when_granted() {
         ));
     }
     fixture.publish_reports();
-    assert_eq!(fixture.wishes(), None);
+    assert_eq!(fixture.requests(), None);
 }
 
 #[test]
-fn wish_is_shown_but_gets_no_vote_unless_declared() {
+fn request_is_shown_but_gets_no_vote_unless_declared() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"members": joins(1)}));
-    let wishes = fixture.wishes().unwrap();
-    fixture.read_from_elsewhere(vec![wishes]);
+    let requests = fixture.requests().unwrap();
+    fixture.read_from_elsewhere(vec![requests]);
     fixture.publish_reports();
     let plan = fixture.plan();
     assert_eq!(stages(&plan), [("node-5".to_owned(), Stage::Asked)]);
@@ -202,7 +207,7 @@ fn wish_is_shown_but_gets_no_vote_unless_declared() {
         why,
         "agency-d asks for it; an entry spec.agreed.members[node-5] of change 1 votes for it"
     );
-    assert!(plan.acts.is_empty(), "a wish is no vote");
+    assert!(plan.acts.is_empty(), "a request is no vote");
     fixture.declare(json!({"members": joins(1)}));
     let plan = fixture.plan();
     assert_eq!(stages(&plan), [("node-5".to_owned(), Stage::Voting)]);
@@ -210,11 +215,11 @@ fn wish_is_shown_but_gets_no_vote_unless_declared() {
 }
 
 #[test]
-fn a_wish_of_an_older_number_is_inert() {
+fn a_request_of_an_older_number_is_inert() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"members": joins(1)}));
-    let wishes = fixture.wishes().unwrap();
-    fixture.read_from_elsewhere(vec![wishes]);
+    let requests = fixture.requests().unwrap();
+    fixture.read_from_elsewhere(vec![requests]);
     let ballot = |role, number| Ballot {
         request: ChangeRequest::Role(fixture.id("node-5"), role),
         number,
@@ -240,16 +245,16 @@ fn a_wish_of_an_older_number_is_inert() {
 }
 
 #[test]
-fn bundle_is_refused_when_wish_is_tampered_or_foreign() {
+fn bundle_is_refused_when_request_is_tampered_or_foreign() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"members": joins(1)}));
-    let right = fixture.wishes().unwrap();
+    let right = fixture.requests().unwrap();
     let mut other_role = right.clone();
     other_role.members[0].role = MemberRole::Observer;
     let mut other_group = right.clone();
     other_group.group = "group-1".into();
     let mut with_seat = right.clone();
-    with_seat.seat = Some(WishedSeat { weight: 1, change: 1 });
+    with_seat.seat = Some(RequestedSeat { weight: 1, change: 1 });
     let for_another = fixture.signed(json!([{"node": "node-4", "role": "Free", "change": 1}]));
     fixture.read_from_elsewhere(vec![right]);
     let ready = |plan: &NamespacePlan| {
@@ -261,18 +266,18 @@ fn bundle_is_refused_when_wish_is_tampered_or_foreign() {
         (found.reason, found.message.clone())
     };
     assert_eq!(ready(&fixture.plan()).0, Reason::Done);
-    for (wishes, says) in [
-        (other_role, "spec.external.wishes[0].attestation.signature"),
-        (other_group, "spec.external.wishes[0].attestation.signature"),
-        (with_seat, "spec.external.wishes[0].attestation.signature"),
+    for (requests, says) in [
+        (other_role, "spec.external.requests[0].attestation.signature"),
+        (other_group, "spec.external.requests[0].attestation.signature"),
+        (with_seat, "spec.external.requests[0].attestation.signature"),
         (
             for_another,
-            "spec.external.wishes[0].members[node-4]: found a node of agency-c; accepted: one of agency-d",
+            "spec.external.requests[0].members[node-4]: found a node of agency-c; accepted: one of agency-d",
         ),
     ] {
         fixture.all = changed(&fixture.all, "trade", |namespace| {
             let agency = namespace.agencies.get_mut(&agency_d()).unwrap();
-            agency.spec.external.as_mut().unwrap().wishes = vec![wishes];
+            agency.spec.external.as_mut().unwrap().requests = vec![requests];
         });
         let (reason, message) = ready(&fixture.plan());
         assert_eq!(reason, Reason::AttestationInvalid, "{message}");

@@ -1,4 +1,4 @@
-//! The ConfigMap that names the one operator of a namespace (ADR 0044).
+//! The namespace claim: the ConfigMap that names the one operator of a namespace (ADR 0044).
 //!
 //! An operator is known by the namespace that it runs in: all replicas there share one Lease.
 
@@ -24,13 +24,13 @@ pub fn handover_command(namespace: &str, holder: &str) -> String {
     )
 }
 
-/// The mark of the operator that runs in `holder`. It outlives the Consortium, as nodes and keys do.
+/// The claim of the operator that runs in `holder`. It outlives the Consortium, as nodes and keys do.
 pub(crate) fn render(consortium: &ChildBuilder<'_>, holder: &str) -> Child {
     let content = Map::from_iter([("data".to_owned(), json!({KEY: holder}))]);
     consortium.child(ChildKind::ConfigMap, NAME.to_owned(), Retention::Unowned, content)
 }
 
-/// The mark as the watch shows it. One that a person made without labels is not watched.
+/// The claim as the watch shows it. One that a person made without labels is not watched.
 pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
     match &objects.get(&(KIND, NAME.to_owned()))?.item {
         Item::Child(_, text, _) => text.parse().ok(),
@@ -38,9 +38,9 @@ pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
     }
 }
 
-/// The namespace that a mark names, cut to one character more than a namespace may have: it is a tenant's text, and is logged.
-pub(crate) fn holder(mark: &Value) -> String {
-    mark["data"][KEY]
+/// The namespace that a claim names, cut to one character more than a namespace may have: it is a tenant's text, and is logged.
+pub(crate) fn holder(claim: &Value) -> String {
+    claim["data"][KEY]
         .as_str()
         .unwrap_or_default()
         .trim()
@@ -49,7 +49,7 @@ pub(crate) fn holder(mark: &Value) -> String {
         .collect()
 }
 
-/// The operator that the first NetworkPolicy of a node admits. It counts as the holder while the mark cannot be created.
+/// The operator that the first NetworkPolicy of a node admits. It counts as the holder while the claim cannot be created.
 pub(crate) fn last_writer(objects: &NamespaceObjects) -> Option<String> {
     objects.values().find_map(|entry| match &entry.item {
         Item::Child(ChildKind::NetworkPolicy, text, _) => admitted_operator(&text.parse().ok()?),

@@ -1,11 +1,11 @@
 //! Requests of a local agency to a group in which it has no seat. Only agencies with a seat vote on them (spec/governance.md 1).
 
-use althing_crds::v1alpha1::{Agreed, AgreedMember, SignedWishes, WishedSeat};
+use althing_crds::v1alpha1::{Agreed, AgreedMember, RequestedSeat, SignedRequests};
 use althing_governance::Governance;
 
 use super::{Signatures, Signer};
 use crate::controller::Context;
-use crate::controller::attestation::{AttestationPlanner, Statement, wishes_text};
+use crate::controller::attestation::{AttestationPlanner, Statement, requests_text};
 use crate::controller::group::GroupFacts;
 use crate::governance::Entry;
 use crate::status::ObjectRef;
@@ -36,21 +36,21 @@ pub(super) fn sign(
         return;
     }
     let known = ctx.facts(&ObjectRef::Group(name.clone()));
-    let known = known.and_then(|facts| facts.wishes.get(&agency.name));
-    let text = wishes_text(&members, seat);
-    let statement = Statement::wishes(name.as_str(), &text);
+    let known = known.and_then(|facts| facts.requests.get(&agency.name));
+    let text = requests_text(&members, seat);
+    let statement = Statement::requests(name.as_str(), &text);
     if let Some(attestation) = signing.attest(&statement, known.map(|known| &known.attestation)) {
-        let wishes = SignedWishes {
+        let requests = SignedRequests {
             group: name.to_string(),
             members,
             seat,
             attestation,
         };
         signed
-            .wishes
+            .requests
             .entry(name.clone())
             .or_default()
-            .insert(agency.name.clone(), wishes);
+            .insert(agency.name.clone(), requests);
     }
 }
 
@@ -71,7 +71,7 @@ fn open_requests(
     agreed: &Agreed,
     entries: &[Entry],
     chain: Option<&Governance>,
-) -> (Vec<AgreedMember>, Option<WishedSeat>) {
+) -> (Vec<AgreedMember>, Option<RequestedSeat>) {
     let is_open = |field: String| {
         let entry = entries.iter().find(|entry| entry.field == field);
         entry.is_some_and(|entry| {
@@ -93,7 +93,7 @@ fn open_requests(
         .iter()
         .filter(|seat| seat.agency == agency.name.as_str() && seat.weight > 0);
     let seat = seats.find(|seat| is_open(Entry::of_seat(&seat.agency)));
-    let seat = seat.map(|seat| WishedSeat {
+    let seat = seat.map(|seat| RequestedSeat {
         weight: seat.weight,
         change: seat.change,
     });

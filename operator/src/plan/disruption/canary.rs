@@ -10,7 +10,7 @@ use crate::status::ObjectRef;
 
 /// The default canary period for a new image, in seconds. It is twice the minute after which a liveness probe kills a
 /// hung node.
-pub const TRIAL_SECONDS: u32 = 120;
+pub const CANARY_SECONDS: u32 = 120;
 /// How long a node must run after an exit before that exit is attributed to the machine rather than the image, and no
 /// longer blocks the upgrade.
 const END_FORGOTTEN_AFTER: SignedDuration = SignedDuration::from_hours(1);
@@ -50,7 +50,10 @@ impl<'a> Upgrade<'a> {
     /// Returns the pending image change of `node` if the canary rules apply to it. Returns `None` if the image is
     /// unchanged, the change is a rollback, or the canary period is zero.
     fn of(snapshot: &'a NamespaceSnapshot, node: &NodeName) -> Option<Self> {
-        let found = snapshot.nodes.get(node).filter(|_| snapshot.trial.is_positive())?;
+        let found = snapshot
+            .nodes
+            .get(node)
+            .filter(|_| snapshot.canary_period.is_positive())?;
         let from = image(found.container.as_ref())?;
         let to = image(found.wanted.as_ref()?.container.as_ref())?;
         (to != from && Some(to) != found.previous_image.as_deref()).then_some(Self { from, to })
@@ -91,7 +94,7 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
         )
     } else {
         format!(
-            "read althing logs {other}, then put the former program back and run althing up, or go on with --trial-seconds 0"
+            "read althing logs {other}, then put the former program back and run althing up, or go on with --canary-seconds 0"
         )
     };
     Some((
@@ -108,7 +111,10 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
 pub(super) fn under_way(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timestamp) -> Option<(Rule, String)> {
     let upgrade = Upgrade::of(snapshot, node)?;
     let ends = upgrade.upgraded(snapshot).map(|(name, found)| {
-        let end = found.run.since.and_then(|since| since.checked_add(snapshot.trial).ok());
+        let end = found
+            .run
+            .since
+            .and_then(|since| since.checked_add(snapshot.canary_period).ok());
         (name, end)
     });
     let missing = snapshot.missing.iter();
@@ -118,10 +124,10 @@ pub(super) fn under_way(snapshot: &NamespaceSnapshot, node: &NodeName, now: Time
     let until = match end {
         Some(end) if end <= now => return None,
         Some(end) => format!("until {end:.0}"),
-        None => format!("for {:#} from its start", snapshot.trial),
+        None => format!("for {:#} from its start", snapshot.canary_period),
     };
     let why = format!(
-        "{} is on trial on {first} {until}; the others follow unless it ends there",
+        "{} runs on the canary {first} {until}; the others follow unless it ends there",
         upgrade.to
     );
     Some((Rule::NewImageProvenFirst, why))

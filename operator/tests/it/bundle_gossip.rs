@@ -1,4 +1,4 @@
-//! spec/governance.md 3: bundles that travel between the registrar A and agency B, each in a namespace of its own.
+//! spec/governance.md 3: bundles that are gossiped between the registrar A and agency B, each in a namespace of its own.
 
 use std::sync::Arc;
 
@@ -77,7 +77,7 @@ impl Home {
     }
 
     fn hear(&mut self, bundle: SignedBundle) {
-        self.edge.observed.heard = [(bundle.digest(), Arc::new(bundle))].into();
+        self.edge.observed.received = [(bundle.digest(), Arc::new(bundle))].into();
         self.settle();
     }
 
