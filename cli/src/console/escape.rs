@@ -5,7 +5,7 @@ const QUOTED_CHARS_MAX: usize = 140;
 
 /// As much of a word as an error quotes.
 pub(super) fn truncated(word: &str) -> String {
-    crate::terminal::wrap::shortened(word, QUOTED_CHARS_MAX)
+    crate::terminal::wrap::elide_middle(word, QUOTED_CHARS_MAX)
 }
 
 /// Whether a character is a C0 or C1 control (ECMA-48), a bidirectional formatting mark (Unicode, UAX 9)

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::observation::{Observation, Unreachable};
 use crate::console::decoding::plain;
-use crate::terminal::wrap::shortened;
+use crate::terminal::wrap::elide_middle;
 
 const SYMBOL_CHARS_MAX: usize = 12;
 const NAME_CHARS_MAX: usize = 48;
@@ -200,8 +200,8 @@ fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
         signers: agencies.into_iter().map(|it| signer(observation, name, it)).collect(),
         obstacle: ready.filter(|_| !is_ready).map(|it| sentence(&it.message)),
         token: seen.token.map(|token| Token {
-            name: shortened(&plain(&token.name), NAME_CHARS_MAX),
-            symbol: shortened(&plain(&token.symbol), SYMBOL_CHARS_MAX),
+            name: elide_middle(&plain(&token.name), NAME_CHARS_MAX),
+            symbol: elide_middle(&plain(&token.symbol), SYMBOL_CHARS_MAX),
             ..token
         }),
         sums: seen.sums,
@@ -264,7 +264,7 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
 }
 
 fn sentence(text: &str) -> String {
-    shortened(&plain(text), SENTENCE_CHARS_MAX)
+    elide_middle(&plain(text), SENTENCE_CHARS_MAX)
 }
 
 #[cfg(test)]

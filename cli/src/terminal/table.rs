@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::terminal::paint::{Painter, Style};
-use crate::terminal::wrap::shortened;
+use crate::terminal::wrap::elide_middle;
 
 /// Spaces between two columns.
 const GAP: usize = 2;
@@ -63,7 +63,7 @@ impl Table {
         }
         let line = |cells: &Vec<(String, Style)>| {
             let cells = cells.iter().zip(&widths).map(|((cell, style), width)| {
-                let cell = shortened(cell, *width);
+                let cell = elide_middle(cell, *width);
                 paint.paint(*style, &cell) + &" ".repeat(width - cell.chars().count() + GAP)
             });
             format!("{}\n", cells.collect::<String>().trim_end())

@@ -51,7 +51,7 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
 }
 
 /// Shortens a text to `width` characters by replacing its middle with an ellipsis.
-pub fn shortened(text: &str, width: usize) -> String {
+pub fn elide_middle(text: &str, width: usize) -> String {
     let count = text.chars().count();
     if count <= width {
         return text.to_owned();
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn a_long_name_keeps_its_ends() {
-        assert_eq!(shortened("abcdefgh", 5), "ab…gh");
-        assert_eq!(shortened("abcde", 5), "abcde");
+        assert_eq!(elide_middle("abcdefgh", 5), "ab…gh");
+        assert_eq!(elide_middle("abcde", 5), "abcde");
     }
 }

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use althing_cli::status::command::verdict_style;
 use althing_cli::status::{MemberHealth, protocol_name};
 use althing_cli::terminal::paint::{Painter, Style};
-use althing_cli::terminal::wrap::{COLUMNS as WIDTH, shortened, wrap};
+use althing_cli::terminal::wrap::{COLUMNS as WIDTH, elide_middle, wrap};
 
 use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
 use crate::state::ObjectState;
@@ -235,7 +235,7 @@ fn line(name: (&str, Style), first: usize, columns: &[usize], cells: &[Cell], pa
         .chain(columns)
         .zip(std::iter::once(&(name.0.to_owned(), name.1)).chain(cells))
     {
-        let word = shortened(word, *width);
+        let word = elide_middle(word, *width);
         if !word.is_empty() {
             text.extend(std::iter::repeat_n(' ', padding));
             padding = 0;

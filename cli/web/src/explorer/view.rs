@@ -4,7 +4,7 @@
 
 use althing_cli::console::decoding::{Decoded, Field, Log, plain, system_contract};
 use althing_cli::status::GroupState;
-use althing_cli::terminal::wrap::shortened;
+use althing_cli::terminal::wrap::elide_middle;
 use althing_types::{Address, B256, Bytes, NodeId};
 use axum::http::StatusCode;
 use jiff::Timestamp;
@@ -43,17 +43,17 @@ pub(super) fn fitting(items: impl Iterator<Item = Markup>, bytes: usize) -> Vec<
 
 /// A name that a stranger chose.
 pub(super) fn name(text: &str) -> Markup {
-    ui::name(shortened(&plain(text), NAME_CHARS_MAX))
+    ui::name(elide_middle(&plain(text), NAME_CHARS_MAX))
 }
 
 /// A value that a stranger chose.
 pub(super) fn value(text: &str) -> Markup {
-    html! { code translate="no" { bdi { (shortened(&plain(text), VALUE_CHARS_MAX)) } } }
+    html! { code translate="no" { bdi { (elide_middle(&plain(text), VALUE_CHARS_MAX)) } } }
 }
 
 /// A sentence of a node or a library, which may quote a stranger.
 pub(super) fn sentence(text: &str) -> Markup {
-    ui::foreign(shortened(&plain(text), VALUE_CHARS_MAX))
+    ui::foreign(elide_middle(&plain(text), VALUE_CHARS_MAX))
 }
 
 pub(super) fn moment(unix_ms: u64) -> Timestamp {
@@ -250,7 +250,7 @@ impl View<'_> {
             Some(address) => self
                 .trusted_name(address)
                 .map_or_else(|| ui::short(&field.text), str::to_owned),
-            None => shortened(&field.text, INLINE_CHARS_MAX),
+            None => elide_middle(&field.text, INLINE_CHARS_MAX),
         };
         html! {
             "("
