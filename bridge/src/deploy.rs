@@ -7,6 +7,7 @@
 use alloy_primitives::{Address, B256, Bytes, TxKind, U256};
 use alloy_sol_types::{SolCall, SolValue};
 use althing_bridge_types::{Settings, Side, Sides};
+use althing_types::text::shortened;
 use anyhow::{Context, ensure};
 use serde_json::json;
 
@@ -166,8 +167,8 @@ async fn charter(
     let decimals = client.call(token, &Erc20::decimalsCall, Block::Latest).await;
     let decimals = decimals.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))?;
     // ERC-20 makes `name` and `symbol` optional, and some old tokens do not return them as strings.
-    let text = |answer| match answer {
-        Ok(text) => Ok(shortened(text)),
+    let text = |answer: Result<String, _>| match answer {
+        Ok(text) => Ok(shortened(&text, NAME_CHARACTERS_MAX)),
         Err(crate::rpc::Error::Reverted(_) | crate::rpc::Error::OtherContract { .. }) => Ok("TOKEN".to_owned()),
         Err(error) => Err(error),
     };
@@ -184,10 +185,6 @@ async fn charter(
         restricted: settings.allow_list.is_some(),
         allowed: settings.allow_list.iter().flatten().take(LIST_STEP).copied().collect(),
     })
-}
-
-fn shortened(text: String) -> String {
-    text.chars().take(NAME_CHARACTERS_MAX).collect()
 }
 
 /// Simulates a transfer of the token, and fails unless exactly the stated amount leaves and arrives. With a token that

@@ -2,6 +2,7 @@
 
 use althing_operator::name::NodeName;
 use althing_types::backup::BackupStatus;
+use althing_types::text::printable;
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
@@ -170,10 +171,7 @@ pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
         None => (Style::Plain, text),
         Some(why) => (
             Style::Waiting,
-            format!(
-                "{text}; the last attempt failed: {}",
-                why.replace(char::is_control, " ")
-            ),
+            format!("{text}; the last attempt failed: {}", printable(why)),
         ),
     }
 }

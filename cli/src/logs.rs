@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use althing_local_edge::LocalView;
 use althing_operator::name::NodeName;
+use althing_types::text::is_unprintable;
 use anyhow::{Context, bail};
 use clap::Args;
 
@@ -62,7 +63,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
             text = last_lines(&read, options.logs.tail as usize);
         }
     }
-    while output::is_read(&printable(&text))? && options.logs.follow {
+    while output::is_read(&printable_lines(&text))? && options.logs.follow {
         tokio::time::sleep(POLL_INTERVAL).await;
         text = tails.iter_mut().map(Tail::read).collect::<anyhow::Result<_>>()?;
     }
@@ -70,8 +71,8 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
 }
 
 /// A peer chooses parts of some lines, which could contain terminal escape sequences.
-pub fn printable(text: &str) -> String {
-    text.replace(|it: char| it.is_control() && it != '\n', " ")
+pub fn printable_lines(text: &str) -> String {
+    text.replace(|it: char| is_unprintable(it) && it != '\n', " ")
 }
 
 fn last_lines(text: &str, count: usize) -> String {

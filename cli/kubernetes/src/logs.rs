@@ -2,7 +2,7 @@
 
 use std::pin::pin;
 
-use althing_cli::logs::{LogsArgs, printable};
+use althing_cli::logs::{LogsArgs, printable_lines};
 use althing_cli::terminal::output;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
@@ -30,7 +30,7 @@ pub(crate) async fn run(target: &Target, args: &LogsArgs) -> anyhow::Result<bool
     let log = log.map_err(|error| anyhow!("read the log of Node {node} in {scope}: {}", describe_api_error(&error)))?;
     let mut lines = pin!(log.lines());
     while let Some(line) = lines.try_next().await.context("read the log")?
-        && output::is_read(&(printable(&line) + "\n"))?
+        && output::is_read(&(printable_lines(&line) + "\n"))?
     {}
     Ok(true)
 }

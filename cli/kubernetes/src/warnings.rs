@@ -8,6 +8,7 @@ use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::Namespace;
 use althing_operator::severity::Concern;
 use althing_operator::status::{Condition, ConditionStatus, ObjectRef};
+use althing_types::text::printable;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace as KubeNamespace};
@@ -70,9 +71,7 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus
         Err(error) => return OperatorStatus::Unknown(describe_api_error(&error)),
     };
     let named = data.remove(namespace_claim::KEY).unwrap_or_default();
-    let refusal = data
-        .get(namespace_claim::REFUSAL)
-        .map(|why| why.replace(char::is_control, " "));
+    let refusal = data.get(namespace_claim::REFUSAL).map(|why| printable(why));
     let no_namespace = OperatorStatus::Absent(format!(
         "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
         namespace_claim::NAME

@@ -1,5 +1,7 @@
 //! Escapes untrusted text, so that it cannot control the terminal.
 
+use althing_types::text::is_unprintable;
+
 /// The part of a rejected word that an error quotes.
 const QUOTED_CHARS_MAX: usize = 140;
 
@@ -8,21 +10,11 @@ pub(super) fn truncated(word: &str) -> String {
     crate::terminal::wrap::elide_middle(word, QUOTED_CHARS_MAX)
 }
 
-/// Whether a character is a C0 or C1 control (ECMA-48), a bidirectional formatting mark (Unicode, UAX 9)
-/// or a zero-width character.
-fn needs_escape(character: char) -> bool {
-    character.is_control()
-        || matches!(
-            character,
-            '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
-        )
-}
-
 /// Writes control characters as escapes such as `\u001b`.
 pub fn plain(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
-        if needs_escape(character) {
+        if is_unprintable(character) {
             escape(&mut escaped, character);
         } else {
             escaped.push(character);
@@ -38,7 +30,7 @@ pub(super) fn quoted(text: &str) -> String {
     for character in text.chars() {
         match character {
             '"' | '\\' => escaped.extend(['\\', character]),
-            _ if needs_escape(character) => escape(&mut escaped, character),
+            _ if is_unprintable(character) => escape(&mut escaped, character),
             _ => escaped.push(character),
         }
     }

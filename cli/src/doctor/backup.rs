@@ -1,5 +1,7 @@
 //! Backups of ledgers that fail. The same on this machine and on a cluster.
 
+use althing_types::text::printable;
+
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
@@ -13,7 +15,7 @@ pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
         Some(Finding::warning(
             location(scene, format!("{}, group {}", node.name, member.group)),
             Symptom::BackupFailed,
-            member.backup.as_ref()?.error.as_ref()?.replace(char::is_control, " "),
+            printable(member.backup.as_ref()?.error.as_ref()?),
             format!(
                 "remove the cause; the node tries again by itself, or at once after {} backup now (docs/operations/ledger-backups.md)",
                 scene.place.program()

@@ -1,5 +1,7 @@
 //! Nodes that encrypt their disk and cannot use their wrapping key. The same on this machine and on a cluster.
 
+use althing_types::text::printable;
+
 use super::finding::Finding;
 use super::store::location;
 use super::symptom::Symptom;
@@ -13,7 +15,7 @@ pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     let of_node = |node: &NodeState| {
         let status = node.encryption.as_ref()?;
         // A server chooses parts of the message, which could contain terminal escape sequences.
-        let why = status.problem.as_ref()?.replace(char::is_control, " ");
+        let why = printable(status.problem.as_ref()?);
         let place = location(scene, node.name.to_string());
         let advice = format!("correct the Secret of spec.encryption, or Vault, as the message says; {arrives}");
         Some(if status.cipher.is_some() {

@@ -1,5 +1,7 @@
 //! Findings about a node whose folder cannot be read, such as one in a pod.
 
+use althing_types::text::printable;
+
 use super::finding::Finding;
 use super::log::has_fields;
 use super::symptom::Symptom;
@@ -14,7 +16,7 @@ pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding>
     let last_line = |fields: &[(&str, &str)]| {
         let line = log.lines().rfind(|line| has_fields(line, fields));
         // A peer chooses parts of the line, which could contain terminal escape sequences.
-        line.unwrap_or_default().replace(char::is_control, " ")
+        printable(line.unwrap_or_default())
     };
     let mut findings = network::refusals(node, metrics, last_line);
     findings.extend(group::forks(node, metrics));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use althing_types::store::{StoreState, StoreStatus};
+use althing_types::text::printable;
 
 use super::finding::Finding;
 use super::symptom::Symptom;
@@ -62,7 +63,7 @@ fn of_member(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) ->
     why.extend(store.percent.map(|percent| format!(": {percent} % are copied")));
     why.extend(store.message.as_ref().map(|message| format!(": {message}")));
     // A server chooses parts of the message, which could contain terminal escape sequences.
-    let why = why.replace(char::is_control, " ");
+    let why = printable(&why);
     let keep_both = "wait, and keep the node's data, the database and spec.storage.connection; the group starts when the ledger is copied";
     Some(match store.state {
         StoreState::Ready | StoreState::MovedOut => return None,

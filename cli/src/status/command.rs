@@ -9,6 +9,7 @@ use althing_local_edge::LocalView;
 use althing_operator::name::Namespace;
 use althing_operator::permissions::of_name;
 use althing_types::store::StoreState;
+use althing_types::text::printable;
 use clap::Args;
 use futures::future::try_join_all;
 use serde::Serialize;
@@ -229,7 +230,7 @@ fn first_steps(scene: &NamespaceStatus) -> impl Iterator<Item = (&NodeState, Sty
     scene.own_nodes().flat_map(|node| {
         let behind = node.groups.iter().filter(|it| it.height == Some(0) && it.lag > Some(1));
         let steps = behind.filter_map(|it| it.message.as_ref());
-        steps.map(move |step| (node, Style::Waiting, step.replace(char::is_control, " ")))
+        steps.map(move |step| (node, Style::Waiting, printable(step)))
     })
 }
 
@@ -280,7 +281,7 @@ pub fn space_notes(scene: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> 
                 ));
             }
             if let Some(why) = &past.waits {
-                let why = why.replace(char::is_control, " ");
+                let why = printable(why);
                 notes.push((
                     node,
                     Style::Plain,

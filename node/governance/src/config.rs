@@ -4,8 +4,12 @@ use std::ops::RangeInclusive;
 
 use althing_types::Genesis;
 use althing_types::ini_file::thousandths_text;
+use althing_types::text::shortened;
 
 use crate::{Governance, GovernanceRefusal, Setting};
+
+/// The number of characters of invalid input that an error quotes.
+const QUOTED_CHARS_MAX: usize = 64;
 
 /// The configuration key for the maximum number of transactions in a block.
 const TX_COUNT_LIMIT: &str = "tx_count_limit";
@@ -69,8 +73,8 @@ pub fn setting_names() -> impl Iterator<Item = &'static str> {
 /// Returns [`GovernanceRefusal::Config`], which describes the accepted input, for an unknown key or an invalid value.
 pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     let refusal = |accepted| GovernanceRefusal::Config {
-        key: shortened(key),
-        value: shortened(value),
+        key: shortened(key, QUOTED_CHARS_MAX),
+        value: shortened(value, QUOTED_CHARS_MAX),
         accepted,
     };
     let found = KEYS.iter().find(|found| found.name == key);
@@ -83,11 +87,6 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     } else {
         Err(refusal(found.accepted))
     }
-}
-
-/// Truncates user input for an error message.
-fn shortened(text: &str) -> String {
-    text.chars().take(64).collect()
 }
 
 /// The limits, timeouts and protocol version that apply to a block: the genesis values, unless a vote has changed them.

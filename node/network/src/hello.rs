@@ -12,6 +12,7 @@
 
 use std::ops::RangeInclusive;
 
+use althing_types::text::{is_unprintable, printable};
 use althing_types::{B256, GroupId, NodeId};
 use bytes::{Buf, BufMut as _, Bytes, BytesMut};
 
@@ -130,7 +131,7 @@ pub(crate) fn encode_refusal(refusal: &Refusal) -> Bytes {
 pub(crate) fn decode_refusal(mut bytes: Bytes) -> Refusal {
     let reason = RefusalReason::from_code(bytes.try_get_u8().unwrap_or(u8::MAX));
     let text = String::from_utf8_lossy(bytes.get(..bytes.len().min(MAX_REFUSAL_BYTES)).unwrap_or_default());
-    Refusal::new(reason, text.chars().filter(|c| !c.is_control()).collect::<String>())
+    Refusal::new(reason, printable(&text))
 }
 
 fn put_groups(out: &mut BytesMut, groups: &[ServedGroup]) {
@@ -172,7 +173,7 @@ fn take_software(bytes: &mut Bytes) -> Result<String, Refusal> {
     }
     let text = String::from_utf8(bytes.split_to(length).into())
         .map_err(|_| malformed("the software version is not UTF-8".to_owned()))?;
-    if text.chars().any(char::is_control) {
+    if text.chars().any(is_unprintable) {
         return Err(malformed("the software version has control characters".to_owned()));
     }
     Ok(text)

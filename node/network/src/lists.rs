@@ -5,6 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use althing_types::NodeId;
+use althing_types::text::shortened;
 
 /// A certificate serial number: the big-endian magnitude without leading zero bytes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,7 +33,7 @@ impl FromStr for Serial {
     /// Parses a serial number as OpenSSL prints it: hex digits in either case, with optional colons and an optional
     /// `0x` prefix.
     fn from_str(text: &str) -> Result<Self, SerialError> {
-        let bad = || SerialError(text.chars().take(64).collect());
+        let bad = || SerialError(shortened(text, 64));
         let plain: String = text.trim_start_matches("0x").chars().filter(|c| *c != ':').collect();
         if plain.is_empty() || plain.len() > 2 * MAX_SERIAL_BYTES {
             return Err(bad());

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use althing_crypto::Curve;
 use althing_types::NodeId;
+use althing_types::text::shortened;
 use zeroize::Zeroizing;
 
 use crate::lists::Lists;
@@ -66,7 +67,7 @@ impl FromStr for PeerAddress {
     type Err = PeerAddressError;
 
     fn from_str(text: &str) -> Result<Self, PeerAddressError> {
-        let bad = || PeerAddressError(text.chars().take(300).collect());
+        let bad = || PeerAddressError(shortened(text, 300));
         let (host, port) = text.rsplit_once(':').ok_or_else(bad)?;
         let bare_v6 = host.contains(':') && !(host.starts_with('[') && host.ends_with(']'));
         let odd = host.chars().any(|c| c.is_whitespace() || c.is_control());

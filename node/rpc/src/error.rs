@@ -5,6 +5,7 @@ use althing_types::rpc_code::{
     DUPLICATE, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND, NOT_ON_ALLOWLIST,
     PRUNED, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
 };
+use althing_types::text::shortened;
 use jsonrpsee::types::ErrorObjectOwned;
 
 use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
@@ -46,7 +47,7 @@ impl RpcError {
 
     /// No such method.
     pub(crate) fn no_method(name: &str) -> Self {
-        let name: String = name.chars().take(64).collect();
+        let name = shortened(name, 64);
         Self::new(
             METHOD_NOT_FOUND,
             format!("the method {name} does not exist/is not available"),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use althing_types::rpc_code::{INVALID_REQUEST, NOT_FOUND};
+use althing_types::text::shortened;
 use http::{HeaderValue, Method, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
@@ -25,7 +26,7 @@ pub(crate) fn prepare(
         Some(Path::Default) => None,
         Some(Path::Group(id)) => Some(id),
         None => {
-            let found: String = request.uri().path().chars().take(80).collect();
+            let found = shortened(request.uri().path(), 80);
             return Err(not_found(&RpcError::new(
                 NOT_FOUND,
                 format!("path {found:?} is not served; / is the default group and /group/<id> the group with that id"),

@@ -17,6 +17,7 @@ use althing_ledger::{Cipher, format};
 use althing_replica::GroupSpec;
 use althing_types::backup::{BackupConfig, KEY_FILE};
 use althing_types::genesis::genesis_hash;
+use althing_types::text::{printable, shortened};
 use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow, ensure};
 use futures::{StreamExt, TryStreamExt};
@@ -221,11 +222,7 @@ impl Archive {
         let call = Box::pin(self.stop.run_until_cancelled(call));
         let ended = self.runtime.as_ref().and_then(|runtime| runtime.block_on(call));
         ended.context("the group was stopped")?.map_err(|error| {
-            let text: String = cause(&one_line(&error.into()))
-                .chars()
-                .filter(|it| !it.is_control())
-                .take(ERROR_CHARS_MAX)
-                .collect();
+            let text = printable(&shortened(&cause(&one_line(&error.into())), ERROR_CHARS_MAX));
             anyhow!(
                 "the target {} failed: {text}; check its address, credentials and free space",
                 self.target

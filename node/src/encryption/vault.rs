@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use althing_client::http::{Client, Limits};
 use althing_types::encryption::{CA_FILE, TOKEN_FILE, VAULT_FILE};
+use althing_types::text::{printable, shortened};
 use anyhow::{Context, anyhow, bail};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -107,11 +108,7 @@ impl Vault {
         };
         let said = answer["errors"][0].as_str().unwrap_or("no reason given");
         let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
-        let said: String = said
-            .chars()
-            .filter(|it| !it.is_control())
-            .take(ERROR_CHARS_MAX)
-            .collect();
+        let said = printable(&shortened(&said, ERROR_CHARS_MAX));
         bail!("Vault at {server} does not {action} with the key {name} ({status}: {said}); {advice}")
     }
 

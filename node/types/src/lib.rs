@@ -37,6 +37,7 @@ pub mod state;
 pub mod status;
 pub mod steps;
 pub mod store;
+pub mod text;
 pub mod transaction;
 
 pub use alloy_consensus::Header;

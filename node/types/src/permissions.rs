@@ -8,6 +8,10 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use crate::Address;
+use crate::text::shortened;
+
+/// The number of characters of invalid input that an error quotes.
+const QUOTED_CHARS_MAX: usize = 160;
 
 /// The text of a permission without grantees.
 const NOBODY: &str = "nobody";
@@ -63,7 +67,7 @@ impl FromStr for Permission {
 
     fn from_str(text: &str) -> Result<Self, PermissionError> {
         let found = Self::ALL.into_iter().find(|permission| permission.as_str() == text);
-        found.ok_or_else(|| PermissionError::Unknown(shortened(text)))
+        found.ok_or_else(|| PermissionError::Unknown(shortened(text, QUOTED_CHARS_MAX)))
     }
 }
 
@@ -80,10 +84,6 @@ pub enum PermissionError {
         Grantees::BYTES_MAX
     )]
     TooLong,
-}
-
-fn shortened(text: &str) -> String {
-    text.chars().take(160).collect()
 }
 
 /// One entry of a permission.
@@ -110,7 +110,7 @@ impl Grantee {
         let found = Self::of_text(text).filter(|grantee| grantee.fits(permission));
         found.ok_or_else(|| PermissionError::Grantee {
             permission,
-            found: shortened(text),
+            found: shortened(text, QUOTED_CHARS_MAX),
         })
     }
 

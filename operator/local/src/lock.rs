@@ -3,6 +3,7 @@
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek, Write};
 
+use althing_types::text::shortened;
 use rustix::fs::{FlockOperation, flock};
 
 use super::LocalError;
@@ -54,7 +55,7 @@ fn check_format(layout: &Layout) -> Result<(), LocalError> {
         Some(text) if text.trim() == FORMAT.to_string() => Ok(()),
         Some(text) => Err(LocalError::Format {
             path: layout.root().to_owned(),
-            found: text.trim().chars().take(20).collect(),
+            found: shortened(text.trim(), 20),
             accepted: FORMAT,
         }),
     }

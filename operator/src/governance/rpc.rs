@@ -7,6 +7,7 @@ use althing_governance::{BlockTime, abi};
 use althing_jsonrpc::{self as jsonrpc, batch};
 use althing_types::genesis::Cryptography;
 use althing_types::rpc_code::DUPLICATE;
+use althing_types::text::shortened;
 use althing_types::{B256, HashFn, Recovery};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -146,7 +147,7 @@ fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, R
     let result = jsonrpc::find(response, id).and_then(jsonrpc::result);
     result.map_err(|error| match error {
         jsonrpc::Error::Refused(error) => ResponseError::Refused {
-            message: error.message.chars().take(1000).collect(),
+            message: shortened(&error.message, 1000),
         },
         jsonrpc::Error::Malformed { found } => ResponseError::Other { found },
         jsonrpc::Error::Missing | jsonrpc::Error::Duplicate => ResponseError::Other {

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::text::with_ellipsis;
 use regex::Regex;
 use serde_json::Value;
 
@@ -284,10 +285,7 @@ fn join(field: &str, name: &str) -> String {
 }
 
 fn short(text: &str) -> String {
-    match text.chars().nth(SHOWN_CHARACTERS_MAX) {
-        None => text.to_owned(),
-        Some(_) => format!("{}…", text.chars().take(SHOWN_CHARACTERS_MAX).collect::<String>()),
-    }
+    with_ellipsis(text, SHOWN_CHARACTERS_MAX)
 }
 
 fn show(value: &Value) -> String {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_bridge_types::{ChainStatus, Change, Config, Problem, Sides, Status};
 use althing_types::Address;
+use althing_types::text::{printable, shortened};
 use serde::Serialize;
 
 use crate::name::{AgentName, NodeName};
@@ -109,6 +110,5 @@ impl From<&Status> for AgentReport {
 
 /// Endpoints and contracts choose parts of these texts, and they end up on terminals.
 fn plain(text: &str) -> String {
-    let printable = text.chars().filter(|it| !it.is_control());
-    printable.take(TEXT_CHARS_MAX).collect()
+    printable(&shortened(text, TEXT_CHARS_MAX))
 }

@@ -1,6 +1,7 @@
 //! The tracers, and geth's options that select one.
 
 use alloy_rpc_types_trace::geth::{CallConfig, GethDebugTracingOptions, GethDefaultTracingOptions, PreStateConfig};
+use althing_types::text::shortened;
 
 /// The maximum number of characters of an unknown tracer's name that an error quotes. The name may be a whole
 /// JavaScript program.
@@ -43,7 +44,7 @@ impl TryFrom<&GethDebugTracingOptions> for Tracer {
             "callTracer" => config.into_call_config().map(Self::Calls),
             "prestateTracer" => config.into_pre_state_config().map(Self::Prestate),
             "4byteTracer" => Ok(Self::Selectors),
-            other => return Err(TracerError::Unknown(other.chars().take(QUOTED_CHARS_MAX).collect())),
+            other => return Err(TracerError::Unknown(shortened(other, QUOTED_CHARS_MAX))),
         };
         tracer.map_err(|error| TracerError::Config(error.to_string()))
     }

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use althing_types::text::shortened;
 use althing_types::{Address, B256, Bytes, GroupId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -143,7 +144,7 @@ impl Filters {
 
 /// The JSON after the empty topic.
 fn decode<T: serde::de::DeserializeOwned>(body: &[u8], limits: &Limits) -> Result<T, Refusal> {
-    let invalid = |why: String| (code::INVALID_PARAMS, why.chars().take(200).collect());
+    let invalid = |why: String| (code::INVALID_PARAMS, shortened(&why, 200));
     let text = split_topic(body).and_then(|(_, content)| std::str::from_utf8(content).ok());
     let text = text.ok_or_else(|| invalid("expected the byte 1 and JSON".to_owned()))?;
     check_shape(text, limits).map_err(|error| invalid(error.message))?;

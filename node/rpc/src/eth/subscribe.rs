@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use althing_types::B256;
 use althing_types::rpc_code::INTERNAL;
+use althing_types::text::shortened;
 use jsonrpsee::server::{IdProvider, PendingSubscriptionSink, RegisterMethodError, RpcModule, SubscriptionSink};
 use jsonrpsee::types::{ErrorObjectOwned, SubscriptionId};
 use serde_json::value::RawValue;
@@ -74,7 +75,7 @@ fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, R
             full: call.arguments.optional(1, "full transactions")?.unwrap_or(false),
         },
         other => {
-            let other: String = other.chars().take(64).collect();
+            let other = shortened(other, 64);
             return Err(RpcError::invalid(format!(
                 "subscription {other:?} is not served; newHeads, logs and newPendingTransactions are"
             )));

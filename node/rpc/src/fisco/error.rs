@@ -1,6 +1,7 @@
 //! FISCO's error codes.
 
 use althing_types::rpc_code::{GROUP_MISSING, INTERNAL, NOT_IN_GROUP, NOT_ON_ALLOWLIST, NOT_READY};
+use althing_types::text::shortened;
 
 use crate::backend::{BackendError, GroupUnavailable, SubmitError};
 use crate::error::RpcError;
@@ -109,7 +110,7 @@ pub(super) fn no_view() -> RpcError {
 }
 
 pub(super) fn no_system_config(key: &str) -> RpcError {
-    let key: String = key.chars().take(64).collect();
+    let key = shortened(key, 64);
     RpcError::new(
         SYSTEM_CONFIG,
         format!(

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use althing_types::text::shortened;
 use althing_types::{B256, GroupId, Receipt};
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -106,7 +107,7 @@ impl Visitor<'_> for DecimalVisitor {
     fn visit_str<E: Error>(self, text: &str) -> Result<Decimal, E> {
         let digits = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
         let decimal = digits.then(|| text.parse().ok()).flatten();
-        let shown = || text.chars().take(80).collect::<String>();
+        let shown = || shortened(text, 80);
         decimal
             .or_else(|| Quantity::parse(text))
             .map(Decimal)

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use althing_types::B256;
+use althing_types::text::shortened;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -75,7 +76,7 @@ impl<'de> Visitor<'de> for SelectorVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<BlockSelector, E> {
-        let shown = || text.chars().take(80).collect::<String>();
+        let shown = || shortened(text, 80);
         BlockSelector::parse(text).ok_or_else(|| E::invalid_value(serde::de::Unexpected::Str(&shown()), &self))
     }
 

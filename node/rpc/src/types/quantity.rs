@@ -3,6 +3,7 @@
 use std::fmt;
 
 use althing_types::U256;
+use althing_types::text::shortened;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -35,7 +36,7 @@ impl Visitor<'_> for QuantityVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Quantity, E> {
-        let shown = || text.chars().take(80).collect::<String>();
+        let shown = || shortened(text, 80);
         Quantity::parse(text).map(Quantity).ok_or_else(|| {
             E::custom(format_args!(
                 "found {:?}, expected a number of 64 bits in hex, such as \"0x1b4\"",

@@ -1,5 +1,7 @@
 //! The requested state of a group, stored in `data/groupN/.group_status` as in FISCO. Without the file, a group that has a genesis runs.
 
+use althing_types::text::shortened;
+
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -66,7 +68,7 @@ impl StateFile {
             .find(|state| state.as_str() == text.trim());
         found.map(Some).ok_or_else(|| StateFileError::Content {
             file: self.file.clone(),
-            found: text.trim().chars().take(32).collect(),
+            found: shortened(text.trim(), 32),
         })
     }
 

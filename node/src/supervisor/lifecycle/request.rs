@@ -4,8 +4,12 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use althing_types::genesis::{Cryptography, parse_genesis};
+use althing_types::text::shortened;
 use althing_types::{Genesis, GroupId, NodeId};
 use serde_json::Value;
+
+/// The number of characters of invalid input that an error quotes.
+const QUOTED_CHARS_MAX: usize = 64;
 
 /// The keys of a request.
 const KEYS: [&str; 3] = ["timestamp", "sealers", "enable_free_storage"];
@@ -28,7 +32,7 @@ pub(super) fn genesis(
     if let Some(unknown) = asked.keys().find(|key| !KEYS.contains(&key.as_str())) {
         return Err(format!(
             "{:?} is not known; {} are",
-            shortened(unknown),
+            shortened(unknown, QUOTED_CHARS_MAX),
             KEYS.join(", ")
         ));
     }
@@ -66,7 +70,7 @@ fn timestamp(asked: Option<&Value>) -> Result<u64, String> {
     let text = asked.as_str().map_or_else(|| asked.to_string(), str::to_owned);
     let digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let number = digits.then(|| text.parse().ok()).flatten();
-    number.ok_or_else(|| format!("timestamp is {:?}; {accepted}", shortened(&text)))
+    number.ok_or_else(|| format!("timestamp is {:?}; {accepted}", shortened(&text, QUOTED_CHARS_MAX)))
 }
 
 fn sealers(asked: Option<&Value>) -> Result<BTreeSet<NodeId>, String> {
@@ -79,18 +83,17 @@ fn sealers(asked: Option<&Value>) -> Result<BTreeSet<NodeId>, String> {
     let mut sealers = BTreeSet::new();
     for (index, sealer) in asked.iter().enumerate() {
         let text = sealer.as_str().map_or_else(|| sealer.to_string(), str::to_lowercase);
-        let node: NodeId = text
-            .parse()
-            .map_err(|_| format!("sealers[{index}] is {:?}; {accepted}", shortened(&text)))?;
+        let node: NodeId = text.parse().map_err(|_| {
+            format!(
+                "sealers[{index}] is {:?}; {accepted}",
+                shortened(&text, QUOTED_CHARS_MAX)
+            )
+        })?;
         if !sealers.insert(node) {
             return Err(format!("sealers[{index}], node {}, is named twice", node.short()));
         }
     }
     Ok(sealers)
-}
-
-fn shortened(text: &str) -> String {
-    text.chars().take(64).collect()
 }
 
 #[cfg(test)]

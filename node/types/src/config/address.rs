@@ -6,6 +6,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::text::shortened;
+
 /// Characters a host name may have (RFC 1035 2.3.4).
 const HOST_CHARACTERS_MAX: usize = 253;
 /// Characters between two dots of a host name.
@@ -26,7 +28,7 @@ pub struct PeerAddressError(pub String);
 impl PeerAddress {
     /// A host name, an IPv4 or an IPv6 address (without brackets), with a port other than 0.
     pub fn new(host: &str, port: u16) -> Result<Self, PeerAddressError> {
-        let wrong = || PeerAddressError(format!("{}:{port}", host.chars().take(80).collect::<String>()));
+        let wrong = || PeerAddressError(format!("{}:{port}", shortened(host, 80)));
         if port == 0 {
             return Err(wrong());
         }
@@ -72,7 +74,7 @@ impl FromStr for PeerAddress {
     type Err = PeerAddressError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let wrong = || PeerAddressError(text.chars().take(80).collect());
+        let wrong = || PeerAddressError(shortened(text, 80));
         let (host, port) = text.rsplit_once(':').ok_or_else(wrong)?;
         let host = match host.strip_prefix('[') {
             Some(rest) => {

@@ -1,7 +1,8 @@
 //! A file taken apart into sections and lines.
 
 use super::section::{Entry, RawSection};
-use super::{FILE_BYTES_MAX, IniError, SectionReader, is_plain_value, shortened};
+use super::{FILE_BYTES_MAX, FOUND_MAX, IniError, SectionReader, is_plain_value};
+use crate::text::with_ellipsis;
 
 /// A parsed file. Reading a section removes it, and [`IniFile::finish`] refuses the rest.
 #[derive(Debug)]
@@ -37,7 +38,7 @@ impl IniFile {
         let malformed = || IniError::Line {
             file: self.file.clone(),
             line,
-            found: shortened(text),
+            found: with_ellipsis(text, FOUND_MAX),
         };
         if text.is_empty() || text.starts_with([';', '#']) {
             return Ok(());

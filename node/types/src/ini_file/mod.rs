@@ -131,13 +131,6 @@ pub fn is_plain_value(value: &str) -> bool {
         && !comment_after_space()
 }
 
-fn shortened(text: &str) -> String {
-    match text.char_indices().nth(FOUND_MAX) {
-        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
-        None => text.to_owned(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::syntax::{number, read_thousandths};

@@ -1,7 +1,8 @@
 //! The keys of a section, read by type.
 
 use super::syntax::{Syntax, digits};
-use super::{IniError, shortened};
+use super::{FOUND_MAX, IniError};
+use crate::text::with_ellipsis;
 
 /// The largest index in a list (`node.N`), and so the longest list.
 const INDEX_MAX: u32 = 9_999;
@@ -70,7 +71,7 @@ impl SectionReader {
             line: entry.line,
             section: self.section.name.clone(),
             key: entry.key.clone(),
-            found: shortened(&entry.value),
+            found: with_ellipsis(&entry.value, FOUND_MAX),
             accepted: accepted.to_owned(),
         }
     }

@@ -1,6 +1,7 @@
 //! Writes what reads back to the same values.
 
-use super::{IniError, is_plain_value, shortened};
+use super::{FOUND_MAX, IniError, is_plain_value};
+use crate::text::with_ellipsis;
 
 /// Writes an INI file section by section.
 #[derive(Debug, Default)]
@@ -34,7 +35,7 @@ impl IniWriter {
             return Err(IniError::Unwritable {
                 section,
                 key,
-                found: shortened(value),
+                found: with_ellipsis(value, FOUND_MAX),
             });
         }
         Ok(self.plain(key, value))

@@ -8,6 +8,7 @@ use althing_crds::Kind as ManifestKind;
 use althing_operator::manifest::Manifest;
 use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
+use althing_types::text::{printable, shortened};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod, Toleration};
@@ -420,12 +421,7 @@ fn last_log_line(message: &str) -> Option<String> {
         Some((time, rest)) if is_time(time) => rest.trim_start(),
         _ => line,
     };
-    Some(
-        line.chars()
-            .filter(|it| !it.is_control())
-            .take(LOG_LINE_CHARS_MAX)
-            .collect(),
-    )
+    Some(printable(&shortened(line, LOG_LINE_CHARS_MAX)))
 }
 
 fn waiting(state: &k8s_openapi::api::core::v1::ContainerState) -> Option<(String, String)> {
@@ -471,7 +467,7 @@ mod tests {
         let plain = "2026-01-01T00:00:00Z  INFO one\n2026-01-01T00:00:01Z ERROR no such port\n\n";
         assert_eq!(last(plain).as_deref(), Some("ERROR no such port"));
         assert_eq!(
-            last("althing-node: no\u{7} key").as_deref(),
+            last("althing-node: no\u{7}key").as_deref(),
             Some("althing-node: no key")
         );
         assert_eq!(last("one\n{\"fields\":{}}"), None);
