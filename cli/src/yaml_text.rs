@@ -2,6 +2,7 @@
 //!
 //! All new text comes from the serialiser, and every edit is parsed again: no input is ever put into YAML as text.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use anyhow::Context;
@@ -36,7 +37,7 @@ pub fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
 }
 
 /// The document with another value at `path`. One whose layout defeats the edit is written anew, below its first comment.
-pub(crate) fn set(document: &str, path: &[&str], value: Value) -> anyhow::Result<String> {
+pub fn set(document: &str, path: &[&str], value: impl Serialize) -> anyhow::Result<String> {
     let before: Value = serde_yaml::from_str(document).context("read YAML")?;
     let mut wanted = before.clone();
     let mut place = &mut wanted;
@@ -44,12 +45,12 @@ pub(crate) fn set(document: &str, path: &[&str], value: Value) -> anyhow::Result
         anyhow::ensure!(place.is_object() || place.is_null(), "{key} is not in an object");
         place = &mut place[*key];
     }
-    *place = value;
+    *place = serde_json::to_value(&value)?;
     if wanted == before {
         return Ok(document.to_owned());
     }
     let is_right = |text: &String| serde_yaml::from_str::<Value>(text).is_ok_and(|it| it == wanted);
-    if let Some(edited) = splice(document, path, &before, &wanted).filter(is_right) {
+    if let Some(edited) = splice(document, path, &value, &before, &wanted).filter(is_right) {
         return Ok(edited);
     }
     let comment = document.split_inclusive('\n').take_while(|line| line.starts_with('#'));
@@ -57,12 +58,17 @@ pub(crate) fn set(document: &str, path: &[&str], value: Value) -> anyhow::Result
 }
 
 /// Follows the path as far as the document has it in block style, and replaces only that key. A list that grows keeps its lines.
-fn splice(document: &str, path: &[&str], mut before: &Value, mut wanted: &Value) -> Option<String> {
+fn splice(
+    document: &str,
+    path: &[&str],
+    value: &impl Serialize,
+    mut before: &Value,
+    mut wanted: &Value,
+) -> Option<String> {
     let lines: Vec<&str> = document.lines().collect();
     let depth = |at: usize| lines[at].len() - lines[at].trim_start().len();
     let is_content = |at: &usize| !lines[*at].trim().is_empty() && !lines[*at].trim_start().starts_with('#');
-    let replace = |old: Range<usize>, indent: usize, value: &Value| {
-        let block = to_yaml(value).ok()?;
+    let replace = |old: Range<usize>, indent: usize, block: String| {
         let new = block.lines().map(|line| format!("{:indent$}{line}", ""));
         let kept = |range: Range<usize>| lines[range].iter().map(|line| (*line).to_owned());
         let all = kept(0..old.start).chain(new).chain(kept(old.end..lines.len()));
@@ -71,11 +77,21 @@ fn splice(document: &str, path: &[&str], mut before: &Value, mut wanted: &Value)
     };
     let mut within = 0..lines.len();
     for (position, key) in path.iter().enumerate() {
-        (before, wanted) = (&before[*key], &wanted[*key]);
+        before = &before[*key];
+        wanted = &wanted[*key];
+        let is_last = position + 1 == path.len();
+        // A JSON value sorts its keys, whereas the caller's type keeps the order of its fields.
+        let entry = || {
+            if is_last {
+                to_yaml(&BTreeMap::from([(key, value)])).ok()
+            } else {
+                to_yaml(&json!({*key: wanted})).ok()
+            }
+        };
         let indent = depth(within.clone().find(is_content)?);
         let head = format!("{:indent$}{key}:", "");
         let Some(at) = within.clone().find(|at| lines[*at].starts_with(&head)) else {
-            return replace(within.end..within.end, indent, &json!({*key: wanted}));
+            return replace(within.end..within.end, indent, entry()?);
         };
         let is_inner = |it: &usize| depth(*it) > indent || lines[*it].trim_start().starts_with("- ");
         let inner: Vec<_> = (at + 1..within.end).filter(is_content).take_while(is_inner).collect();
@@ -83,11 +99,11 @@ fn splice(document: &str, path: &[&str], mut before: &Value, mut wanted: &Value)
         let rest = lines[at][head.len()..].trim();
         let first = inner.first().filter(|_| rest.is_empty() || rest.starts_with('#'));
         match (first, before.as_array().zip(wanted.as_array())) {
-            (Some(_), _) if position + 1 < path.len() => within = at + 1..end,
+            (Some(_), _) if !is_last => within = at + 1..end,
             (Some(first), Some((old, new))) if new.starts_with(old) => {
-                return replace(end..end, depth(*first), &json!(new[old.len()..]));
+                return replace(end..end, depth(*first), to_yaml(&json!(new[old.len()..])).ok()?);
             }
-            _ => return replace(at..end, indent, &json!({*key: wanted})),
+            _ => return replace(at..end, indent, entry()?),
         }
     }
     None

@@ -5,7 +5,7 @@
 use std::ops::Range;
 
 pub(super) use althing_cli::yaml_text::documents;
-use althing_cli::yaml_text::to_yaml;
+use althing_cli::yaml_text::{set, to_yaml};
 use althing_crds::v1alpha1::{Agreed, Group};
 use anyhow::{Context, ensure};
 use serde::Serialize;
@@ -57,52 +57,12 @@ pub(super) fn edit_agreed(text: &str, range: Range<usize>, edit: impl FnOnce(&mu
     let parse = |text: &str| serde_json::from_value::<Group>(serde_yaml::from_str(text).ok()?).ok();
     let mut group = parse(document).context("the file holds no valid Group")?;
     edit(group.spec.agreed.get_or_insert_default());
-    #[derive(Serialize)]
-    struct Block<'a> {
-        agreed: &'a Option<Agreed>,
-    }
-    let block = to_yaml(&Block {
-        agreed: &group.spec.agreed,
-    })?;
-    let is_right = |text: &String| parse(text).is_some_and(|it| it.spec == group.spec);
-    let edited = match splice(document, &block).filter(is_right) {
-        Some(edited) => edited,
-        None => manifest_of(&group)?,
-    };
+    let edited = set(document, &["spec", "agreed"], &group.spec.agreed)?;
     ensure!(
-        is_right(&edited),
+        parse(&edited).is_some_and(|it| it.spec == group.spec),
         "the Group cannot be written as it was read; edit spec.agreed by hand"
     );
     Ok(format!("{}{edited}{}", &text[..range.start], &text[range.end..]))
-}
-
-/// Puts `block` in the place of the key `agreed` of `spec`, else after the last key.
-fn splice(document: &str, block: &str) -> Option<String> {
-    let lines: Vec<&str> = document.lines().collect();
-    let depth = |line: &str| line.len() - line.trim_start().len();
-    let content = |from: usize| {
-        let numbered = lines.iter().copied().enumerate().skip(from);
-        numbered.filter(|(_, line)| !line.trim().is_empty() && !line.trim_start().starts_with('#'))
-    };
-    let end_of = |key: usize| {
-        let inner = content(key + 1).take_while(|(_, line)| depth(line) > depth(lines[key]));
-        inner.last().map_or(key, |(number, _)| number) + 1
-    };
-    let spec = lines.iter().position(|line| line.starts_with("spec:"))?;
-    let indent = " ".repeat(depth(content(spec + 1).next()?.1));
-    let end = end_of(spec);
-    let key = format!("{indent}agreed:");
-    let old = (spec..end)
-        .find(|it| lines[*it].starts_with(&key))
-        .map_or(end..end, |it| it..end_of(it));
-    let owned = |line: &&str| (*line).to_owned();
-    let head = lines[..old.start].iter().map(owned);
-    let tail = lines[old.end..].iter().map(owned);
-    let all = head
-        .chain(block.lines().map(|line| format!("{indent}{line}")))
-        .chain(tail);
-    let line_end = if document.contains("\r\n") { "\r\n" } else { "\n" };
-    Some(all.map(|line| line + line_end).collect())
 }
 
 /// A line of a comparison, with its number in the new text.
@@ -115,7 +75,8 @@ pub(super) enum Line<'a> {
 
 /// The one stretch in which two texts differ, between at most `context` lines that they share.
 pub(super) fn compare<'a>(before: &'a str, after: &'a str, context: usize) -> Vec<Line<'a>> {
-    let (old, new): (Vec<_>, Vec<_>) = (before.lines().collect(), after.lines().collect());
+    let old: Vec<_> = before.lines().collect();
+    let new: Vec<_> = after.lines().collect();
     let head = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
     let tails = old[head..].iter().rev().zip(new[head..].iter().rev());
     let tail = tails.take_while(|(old, new)| old == new).count();
