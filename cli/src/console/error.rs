@@ -1,7 +1,8 @@
 //! Why a command has no answer.
 
+use althing_client::http;
 use althing_client::jsonrpc::ErrorObject;
-use althing_types::rpc_code::{NO_STATE, PRUNED, SYNCING};
+use althing_types::rpc_code::{NO_STATE, PRUNED, RESPONSE_TOO_LARGE, SYNCING};
 
 use super::codes;
 use super::parse::ParseError;
@@ -31,6 +32,9 @@ pub(super) enum Refusal {
     /// The node lacks the block or the state. Another node may have it.
     #[error("{message}")]
     MissingHistory { code: i64, message: String },
+    /// A contract call ran out of gas.
+    #[error("{message}")]
+    OutOfGas { message: String },
     /// The contract is not there, or has no such function.
     #[error(
         "{node} does not know {command}: the contract at {contract} has no such function on the chain of group {group}"
@@ -49,6 +53,16 @@ pub(super) enum Refusal {
 }
 
 impl Refusal {
+    /// Returns whether a read failed because its result exceeds the gas limit, or a size limit of the node or the client.
+    pub(super) fn is_too_large(&self) -> bool {
+        match self {
+            Self::OutOfGas { .. } => true,
+            Self::Node { code, .. } => *code == i64::from(RESPONSE_TOO_LARGE),
+            Self::Other(error) => matches!(error.downcast_ref(), Some(http::Error::TooLarge { .. })),
+            _ => false,
+        }
+    }
+
     /// Arguments that do not fit a contract's ABI or a table's fields.
     pub(super) fn usage(error: anyhow::Error) -> Self {
         ParseError::Unfit(describe_error(&error)).into()
@@ -70,7 +84,26 @@ impl Refusal {
         match self {
             Self::Parse(parse_error) => parse_error.code(),
             Self::Code(code) | Self::Node { code, .. } | Self::MissingHistory { code, .. } => Some(*code),
-            Self::Unsupported { .. } | Self::Other(_) => None,
+            Self::OutOfGas { .. } | Self::Unsupported { .. } | Self::Other(_) => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    #[test]
+    fn a_result_is_too_large_by_its_cause_and_not_by_its_message() {
+        let of_node = |code| Refusal::Node {
+            code,
+            message: "too big".to_owned(),
+        };
+        assert!(of_node(-32_008).is_too_large());
+        assert!(!of_node(-32_000).is_too_large());
+        let of_client = anyhow!(http::Error::TooLarge { limit: 1 }).context("ask a node");
+        assert!(Refusal::from(of_client).is_too_large());
     }
 }

@@ -8,6 +8,9 @@ use serde::Deserialize;
 use super::abi::{self, Log};
 use super::error::Refusal;
 
+/// FISCO's status of a call that ran out of gas.
+const OUT_OF_GAS: u64 = 12;
+
 /// FISCO's receipt, or its answer to `call`, which has only status and output.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -34,7 +37,7 @@ impl Outcome {
         let status = match self.status.to::<u64>() {
             0 => return None,
             10 => "bad instruction, as after a failed assert",
-            12 => "out of gas",
+            OUT_OF_GAS => "out of gas",
             21 => "refused by a system contract",
             22 => "reverted",
             25 => "permission denied",
@@ -59,6 +62,7 @@ impl Outcome {
             let code = reason.split([' ', ':']).next().and_then(|word| word.parse().ok());
             return Err(match code {
                 Some(code) => Refusal::Node { code, message },
+                None if self.status == U64::from(OUT_OF_GAS) => Refusal::OutOfGas { message },
                 None => anyhow!(message).into(),
             });
         }

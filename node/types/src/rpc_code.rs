@@ -23,6 +23,8 @@ pub const UNSUPPORTED: i32 = -32004;
 pub const LIMIT_EXCEEDED: i32 = -32005;
 /// The request is too long.
 pub const OVERSIZED: i32 = -32007;
+/// The response would exceed `rpc.max_response_bytes`.
+pub const RESPONSE_TOO_LARGE: i32 = -32008;
 /// The client is not permitted to make the request (EIP-1193).
 pub const UNAUTHORIZED: i32 = 4100;
 /// go-ethereum's code for blocks and receipts that were pruned. The data is the number of the node's oldest block.

@@ -19,9 +19,6 @@ use crate::terminal::table::Table;
 /// The command that lists the accounts that may register.
 const MANAGERS: &str = "listCNSManager";
 
-/// Words of the errors for an answer that exceeds a limit.
-const TOO_LONG: [&str; 3] = ["too big", "the answer has more than", "out of gas"];
-
 /// One version of a name.
 #[derive(Debug, Serialize, Deserialize)]
 struct Registration {
@@ -114,9 +111,8 @@ impl<P: ConsoleBackend> Session<P> {
         let found = self.read_json(&Call::new(CNS, input)).await;
         // The contract returns every version with its ABI, and anybody may add versions.
         found.map_err(|refusal| {
-            let why = refusal.to_string();
-            if version.is_none() && TOO_LONG.iter().any(|sign| why.contains(sign)) {
-                anyhow!("{why}; ask for one version: callByCNS NAME:VERSION, or queryCNS NAME VERSION").into()
+            if version.is_none() && refusal.is_too_large() {
+                anyhow!("{refusal}; ask for one version: callByCNS NAME:VERSION, or queryCNS NAME VERSION").into()
             } else {
                 refusal
             }

@@ -1,6 +1,8 @@
 //! The events of one contract, newest first.
 
 use althing_cli::console::decoding::Log;
+use althing_client::jsonrpc;
+use althing_types::rpc_code;
 use althing_types::{Address, B256};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -75,15 +77,24 @@ async fn search(chain: Chain<'_>, contract: Address, before: Position, head: u64
             }
             Err(_) if from < to => span = (to - from).div_ceil(8),
             Err(error) if error.is::<MissingHistory>() => {
-                (found.pruned, found.reached) = (Some(to), 0);
+                found.pruned = Some(to);
+                found.reached = 0;
             }
-            Err(_) => {
-                (found.crowded, found.reached) = (Some(from), from);
+            Err(error) if is_over_limit(&error) => {
+                found.crowded = Some(from);
+                found.reached = from;
                 break;
             }
+            Err(error) => return Err(error),
         }
     }
     Ok(found)
+}
+
+/// Returns whether a node refused a search because it has too many results.
+fn is_over_limit(error: &anyhow::Error) -> bool {
+    let codes = [rpc_code::LIMIT_EXCEEDED, rpc_code::RESPONSE_TOO_LARGE].map(i64::from);
+    matches!(error.downcast_ref(), Some(jsonrpc::Error::Refused(error)) if codes.contains(&error.code))
 }
 
 pub(super) async fn card(view: View<'_>, chain: Chain<'_>, contract: Address, head: u64) -> anyhow::Result<Markup> {
