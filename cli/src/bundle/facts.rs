@@ -7,22 +7,33 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::pki::inspect;
 
+/// The reason why an agency or a node cannot be put into a bundle yet.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NotExportable {
+    #[error("it has neither certificate nor request yet")]
+    NoCertificate,
+    #[error("it has no nodeID yet")]
+    NoNodeId,
+    /// The attestation in its status is missing or invalid, for the given reason.
+    #[error("{0}")]
+    Attestation(String),
+}
+
 /// Verifies that the key of the agency's certificate signed the statement.
 fn verify_attestation(
     certificate: Option<&str>,
     attestation: Option<&Attestation>,
     statement: &Statement<'_>,
-) -> Result<(), String> {
+) -> Result<(), NotExportable> {
     let key = certificate.and_then(|pem| inspect::first(pem).ok()?.key());
     let before = Baseline { key, newest: None };
     let checked = attestation::check("status.attestation", attestation, statement, before);
-    checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| obstacle.message)
+    checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| NotExportable::Attestation(obstacle.message))
 }
 
 /// The attested facts of an agency, or its unsigned request while it has no certificate.
-pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAgency, String> {
-    let nothing = || "it has neither certificate nor request yet".to_owned();
-    let status = agency.status.as_ref().ok_or_else(nothing)?;
+pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAgency, NotExportable> {
+    let status = agency.status.as_ref().ok_or(NotExportable::NoCertificate)?;
     let certificate = status.certificate.clone();
     let external = ExternalAgency {
         attestation: status.attestation.clone().filter(|_| certificate.is_some()),
@@ -36,7 +47,7 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
     if external.certificate.is_none() {
         return match external.certificate_signing_request {
             Some(_) => Ok(external),
-            None => Err(nothing()),
+            None => Err(NotExportable::NoCertificate),
         };
     }
     let statement = Statement::agency(name, &agency.spec.consortium, &external);
@@ -53,9 +64,9 @@ pub(super) fn external_node(
     manifests: &NamespaceManifests,
     name: &NodeName,
     node: &Node,
-) -> Result<ExternalNode, String> {
+) -> Result<ExternalNode, NotExportable> {
     let status = node.status.as_ref().filter(|status| status.node_id.is_some());
-    let status = status.ok_or_else(|| "it has no nodeID yet".to_owned())?;
+    let status = status.ok_or(NotExportable::NoNodeId)?;
     let external = ExternalNode {
         node_id: status.node_id.clone(),
         address: status.address.clone(),

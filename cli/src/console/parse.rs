@@ -97,7 +97,7 @@ pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, Par
     let (name, rest) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
     let split = match table::find(name).map(|row| row.action) {
         Some(Action::Sql) => Some(vec![name.to_owned(), rest.trim().to_owned()]),
-        Some(Action::Contract(_)) => Some(split_keeping_lists(line).map_err(|why| ParseError::Unfit(why.to_owned()))?),
+        Some(Action::Contract(_)) => Some(split_keeping_lists(line).map_err(|why| ParseError::Unfit(why.to_string()))?),
         _ => shlex::split(line),
     };
     command(&split.ok_or(ParseError::Quotes)?, names)
@@ -136,7 +136,9 @@ fn command(words: &[String], names: &Names<'_>) -> Result<Option<Command>, Parse
                 ))
             })?;
             let statement = sql::parse(&format!("{name} {rest}"));
-            let unfit = |why: String| ParseError::Unfit(format!("{}; usage: {}", truncated(&why), row.details));
+            let unfit = |why: sql::SyntaxError| {
+                ParseError::Unfit(format!("{}; usage: {}", truncated(&why.to_string()), row.details))
+            };
             vec![Argument::Sql(Box::new(statement.map_err(unfit)?))]
         }
         _ => arguments(row, rest, names)?,

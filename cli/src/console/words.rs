@@ -1,18 +1,25 @@
 //! Lines whose quotation marks must survive the splitting into words. Pure.
 
-const OPEN_QUOTE: &str =
-    "a quotation mark is not closed, or its word goes on after it; inside \"...\", write it as \\\"";
-const OPEN_LIST: &str = "a bracket is not closed; put text that begins with one in quotes";
+/// The reason why a line cannot be split into words.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum SplitError {
+    #[error("a quotation mark is not closed, or its word goes on after it; inside \"...\", write it as \\\"")]
+    OpenQuote,
+    #[error("a bracket is not closed; put text that begins with one in quotes")]
+    OpenList,
+}
 
 /// Splits a contract's command at white space. Unlike in a shell, a quotation mark counts only at the start of a word, so that JSON
 /// arrives unchanged. A word that begins with `[` or `(` is kept as it is, up to its closing bracket.
-pub(super) fn split_keeping_lists(line: &str) -> Result<Vec<String>, &'static str> {
+pub(super) fn split_keeping_lists(line: &str) -> Result<Vec<String>, SplitError> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii_start();
     while !rest.is_empty() && !rest.starts_with('#') {
         let (word, after) = if rest.starts_with(['"', '\'']) {
             let ends_word = |after: &str| after.chars().next().is_none_or(|next| next.is_ascii_whitespace());
-            unquote(rest).filter(|(_, after)| ends_word(after)).ok_or(OPEN_QUOTE)?
+            unquote(rest)
+                .filter(|(_, after)| ends_word(after))
+                .ok_or(SplitError::OpenQuote)?
         } else {
             let tail = if rest.starts_with(['[', '(']) {
                 skip_list(rest)?
@@ -43,11 +50,11 @@ pub(super) fn unquote(text: &str) -> Option<(String, &str)> {
 }
 
 /// The text after the list that `rest` begins with.
-fn skip_list(mut rest: &str) -> Result<&str, &'static str> {
+fn skip_list(mut rest: &str) -> Result<&str, SplitError> {
     let mut depth = 0_usize;
     loop {
         let mut characters = rest.chars();
-        let character = characters.next().ok_or(OPEN_LIST)?;
+        let character = characters.next().ok_or(SplitError::OpenList)?;
         rest = characters.as_str();
         match character {
             '[' | '(' => depth += 1,
@@ -56,7 +63,7 @@ fn skip_list(mut rest: &str) -> Result<&str, &'static str> {
             _ => {}
         }
         if matches!(character, '[' | '(' | ',') && rest.trim_ascii_start().starts_with(['"', '\'']) {
-            rest = unquote(rest.trim_ascii_start()).ok_or(OPEN_QUOTE)?.1;
+            rest = unquote(rest.trim_ascii_start()).ok_or(SplitError::OpenQuote)?.1;
         }
     }
 }
@@ -87,15 +94,15 @@ mod tests {
     fn lists_keep_their_quotes_and_spaces() {
         let words = split_keeping_lists(r#" f(a,b) "x \" y" '' ["a, \"]", it's] (1, [2]) '[c' # rest"#).unwrap();
         assert_eq!(words, ["f(a,b)", "x \" y", "", r#"["a, \"]", it's]"#, "(1, [2])", "[c"]);
-        assert_eq!(split_keeping_lists("[\"a]"), Err(OPEN_QUOTE));
-        assert_eq!(split_keeping_lists("[a b"), Err(OPEN_LIST));
+        assert_eq!(split_keeping_lists("[\"a]"), Err(SplitError::OpenQuote));
+        assert_eq!(split_keeping_lists("[a b"), Err(SplitError::OpenList));
     }
 
     #[test]
     fn quotes_count_only_at_the_start_of_a_word() {
         let words = split_keeping_lists(r#"{"a":1} a'b'c é\#1 "a\\b\n" 'a\\b'"#).unwrap();
         assert_eq!(words, [r#"{"a":1}"#, "a'b'c", r"é\#1", r"a\b\n", r"a\\b"]);
-        assert_eq!(split_keeping_lists("'a'b"), Err(OPEN_QUOTE));
+        assert_eq!(split_keeping_lists("'a'b"), Err(SplitError::OpenQuote));
     }
 
     #[test]

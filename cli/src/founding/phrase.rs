@@ -18,13 +18,18 @@ pub(super) const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Phrase(String);
 
-impl FromStr for Phrase {
-    type Err = String;
+/// The error for a text that does not consist of exactly thirty digits.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("a phrase has {DIGITS} digits; put it in quotation marks")]
+pub(super) struct InvalidPhrase;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+impl FromStr for Phrase {
+    type Err = InvalidPhrase;
+
+    fn from_str(text: &str) -> Result<Self, InvalidPhrase> {
         let digits: Vec<char> = text.chars().filter(|it| !it.is_whitespace() && *it != '-').collect();
         if digits.len() != DIGITS || !digits.iter().all(char::is_ascii_digit) {
-            return Err(format!("a phrase has {DIGITS} digits; put it in quotation marks"));
+            return Err(InvalidPhrase);
         }
         let groups: Vec<String> = digits.chunks(5).map(String::from_iter).collect();
         Ok(Self(groups.join(" ")))

@@ -70,17 +70,26 @@ pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bo
     Ok(known.number <= head && block(client, known.number).await? == known)
 }
 
-/// Verifies the bridge's contracts on `side` at block `at`. The inner result holds their settings or the reason why
-/// they are wrong. The outer error is an RPC failure.
+/// The result of verifying the contracts on one chain. A fault is a result rather than an error, because the endpoints
+/// must agree on it.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Verification {
+    /// The contracts are genuine, and have these settings.
+    Passed(Box<OnChain>),
+    /// The contracts are wrong, for the given reason.
+    Failed(String),
+}
+
+/// Verifies the bridge's contracts on `side` at block `at`. Returns an error only if a request fails.
 pub(super) async fn check(
     client: &Client,
     deployment: &Deployment,
     side: Side,
     at: u64,
-) -> Result<Result<OnChain, String>, Error> {
+) -> Result<Verification, Error> {
     match Box::pin(verify(client, deployment, side, Block::Number(at))).await {
-        Ok(settings) => Ok(Ok(settings)),
-        Err(VerifyError::Wrong(fault)) => Ok(Err(fault)),
+        Ok(settings) => Ok(Verification::Passed(Box::new(settings))),
+        Err(VerifyError::Wrong(fault)) => Ok(Verification::Failed(fault)),
         Err(VerifyError::Rpc(error)) => Err(error),
     }
 }
@@ -123,11 +132,11 @@ impl Request<'_> {
             let settings = match self.unchanged(client, is_extended).await {
                 Some(settings) => settings.clone(),
                 None => match check(client, self.deployment, self.side, self.to).await? {
-                    Ok(settings) => {
+                    Verification::Passed(settings) => {
                         is_checked = true;
-                        settings
+                        *settings
                     }
-                    Err(fault) => return Ok(Outcome::Wrong(fault)),
+                    Verification::Failed(fault) => return Ok(Outcome::Wrong(fault)),
                 },
             };
             snapshot = Some(self.snapshot(client, settings).await?);

@@ -224,7 +224,10 @@ impl Agent {
             Some(block) => block,
             None => {
                 let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
-                let found = checked.await?.map_err(Halt::Wrong)?;
+                let found = match checked.await? {
+                    reader::Verification::Passed(settings) => settings,
+                    reader::Verification::Failed(fault) => return Err(Halt::Wrong(fault)),
+                };
                 let config = &self.files.config;
                 // The initial owners never change, so they are checked only once for each configuration.
                 let present = Founding::of(&config.settings);

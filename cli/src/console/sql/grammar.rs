@@ -12,10 +12,22 @@ use super::statement::{Comparison, Filter, Operation, Schema, Statement};
 
 type Parsed<T> = Result<T, ParserError>;
 
+/// The reason why a text is not a statement.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SyntaxError {
+    #[error("a statement takes no comment (#, -- or /*); put the value in quotes")]
+    Comment,
+    /// The parser's description of what it expected, and where.
+    #[error("{0}")]
+    Unexpected(String),
+    #[error(transparent)]
+    Parser(ParserError),
+}
+
 /// Reads one statement. The error says what was expected where.
-pub(crate) fn parse(text: &str) -> Result<Statement, String> {
+pub(crate) fn parse(text: &str) -> Result<Statement, SyntaxError> {
     if has_comment(text) {
-        return Err("a statement takes no comment (#, -- or /*); put the value in quotes".to_owned());
+        return Err(SyntaxError::Comment);
     }
     let parsed = Parser::new(&MySqlDialect {}).try_with_sql(text).and_then(|mut parser| {
         let statement = statement(&mut parser)?;
@@ -26,8 +38,8 @@ pub(crate) fn parse(text: &str) -> Result<Statement, String> {
         }
     });
     parsed.map_err(|error| match error {
-        ParserError::TokenizerError(message) | ParserError::ParserError(message) => message,
-        other => other.to_string(),
+        ParserError::TokenizerError(message) | ParserError::ParserError(message) => SyntaxError::Unexpected(message),
+        other => SyntaxError::Parser(other),
     })
 }
 

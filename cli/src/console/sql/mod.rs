@@ -10,5 +10,5 @@ mod statement;
 #[cfg(test)]
 mod tests;
 
-pub(super) use grammar::parse;
+pub(super) use grammar::{SyntaxError, parse};
 pub(super) use statement::{Operation, Schema, Statement};

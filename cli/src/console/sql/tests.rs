@@ -8,7 +8,9 @@ fn planned(text: &str) -> String {
         key: "k".to_owned(),
         fields: vec!["a".to_owned(), "b".to_owned()],
     };
-    let call = parse(text).and_then(|statement| statement.call(&schema).map_err(|error| error.to_string()));
+    let call = parse(text)
+        .map_err(|error| error.to_string())
+        .and_then(|statement| statement.call(&schema).map_err(|error| error.to_string()));
     call.map_or_else(
         |error| error,
         |call| {

@@ -16,7 +16,11 @@ pub(super) fn card(view: View<'_>) -> Markup {
     let field = |name| cx.address.query.get(name).unwrap_or_default();
     let order = plan::order(view);
     // An empty form is not yet a wrong one.
-    let mistake = order.as_ref().err().filter(|_| !field("amount").is_empty()).cloned();
+    let mistake = order
+        .as_ref()
+        .err()
+        .filter(|_| !field("amount").is_empty())
+        .map(|it| it.sentence(view));
     let body = html! {
         form #transfer .stack.roomy action={ "/bridges/" (view.bridge.name) } data-preview
             data-balance=[account.map(|it| plan::balance(view, it).to_string())] {

@@ -24,6 +24,56 @@ pub(super) struct Order {
     pub recipient: Option<Address>,
 }
 
+/// The reason why the form does not describe a valid transfer.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum InvalidOrder {
+    Amount,
+    BelowMinimum(U256),
+    AboveLimit(U256),
+    Recipient,
+    Checksum,
+    ZeroAddress,
+}
+
+impl InvalidOrder {
+    /// Explains the mistake in the reader's language.
+    pub(super) fn sentence(self, view: View<'_>) -> String {
+        match self {
+            Self::Amount => {
+                let decimals = view.token.decimals;
+                t!(
+                    view,
+                    "Give an amount above 0, such as 12.5, with at most {decimals} digits after the point.",
+                    "请输入大于 0 的数量，例如 12.5，小数点后最多 {decimals} 位。"
+                )
+            }
+            Self::BelowMinimum(least) => {
+                let least = view.tokens(least);
+                t!(view, "The smallest transfer is {least}.", "单笔最小数量为 {least}。")
+            }
+            Self::AboveLimit(most) => {
+                let most = view.tokens(most);
+                t!(view, "The limit for one transfer is {most}.", "单笔限额为 {most}。")
+            }
+            Self::Recipient => t!(
+                view,
+                "The recipient is 0x and 40 hexadecimal digits.",
+                "收款地址应为 0x 加 40 位十六进制数字。"
+            ),
+            Self::Checksum => t!(
+                view,
+                "The recipient's checksum is wrong: a character may be mistyped.",
+                "收款地址的校验和不正确，可能有字符输入错误。"
+            ),
+            Self::ZeroAddress => t!(
+                view,
+                "Tokens sent to address 0 would be lost.",
+                "发送到零地址的代币将会丢失。"
+            ),
+        }
+    }
+}
+
 pub(super) fn origin(view: View<'_>) -> Side {
     match view.cx.address.query.get("direction") {
         Some("withdraw") => Side::Home,
@@ -31,30 +81,20 @@ pub(super) fn origin(view: View<'_>) -> Side {
     }
 }
 
-/// Reads the fields of the address. The error is a sentence.
-pub(super) fn order(view: View<'_>) -> Result<Order, String> {
+/// Reads a transfer from the fields of the form, which are in the query of the URL.
+pub(super) fn order(view: View<'_>) -> Result<Order, InvalidOrder> {
     let query = &view.cx.address.query;
     let origin = origin(view);
     let decimals = view.token.decimals;
-    let recipient = query.get("recipient").map(|it| recipient(view, it)).transpose()?;
+    let recipient = query.get("recipient").map(recipient).transpose()?;
     let amount = query.get("amount").and_then(|it| amount::parse(it, decimals).ok());
-    let amount = amount.filter(|it| !it.is_zero()).ok_or_else(|| {
-        t!(
-            view,
-            "Give an amount above 0, such as 12.5, with at most {decimals} digits after the point.",
-            "请输入大于 0 的数量，例如 12.5，小数点后最多 {decimals} 位。"
-        )
-    })?;
+    let amount = amount.filter(|it| !it.is_zero()).ok_or(InvalidOrder::Amount)?;
     let limits = view.chains[origin].limits;
-    if let Some(least) = limits.minimum.filter(|it| amount < *it).map(|it| view.tokens(it)) {
-        return Err(t!(
-            view,
-            "The smallest transfer is {least}.",
-            "单笔最小数量为 {least}。"
-        ));
+    if let Some(least) = limits.minimum.filter(|it| amount < *it) {
+        return Err(InvalidOrder::BelowMinimum(least));
     }
-    if let Some(most) = limits.per_transfer.filter(|it| amount > *it).map(|it| view.tokens(it)) {
-        return Err(t!(view, "The limit for one transfer is {most}.", "单笔限额为 {most}。"));
+    if let Some(most) = limits.per_transfer.filter(|it| amount > *it) {
+        return Err(InvalidOrder::AboveLimit(most));
     }
     Ok(Order {
         origin,
@@ -63,28 +103,16 @@ pub(super) fn order(view: View<'_>) -> Result<Order, String> {
     })
 }
 
-fn recipient(view: View<'_>, text: &str) -> Result<Address, String> {
+fn recipient(text: &str) -> Result<Address, InvalidOrder> {
     let digits = text.strip_prefix("0x").unwrap_or_default();
     let Ok(address) = digits.parse::<Address>() else {
-        return Err(t!(
-            view,
-            "The recipient is 0x and 40 hexadecimal digits.",
-            "收款地址应为 0x 加 40 位十六进制数字。"
-        ));
+        return Err(InvalidOrder::Recipient);
     };
     if is_mistyped(address, text) {
-        return Err(t!(
-            view,
-            "The recipient's checksum is wrong: a character may be mistyped.",
-            "收款地址的校验和不正确，可能有字符输入错误。"
-        ));
+        return Err(InvalidOrder::Checksum);
     }
     if address.is_zero() {
-        return Err(t!(
-            view,
-            "Tokens sent to address 0 would be lost.",
-            "发送到零地址的代币将会丢失。"
-        ));
+        return Err(InvalidOrder::ZeroAddress);
     }
     Ok(address)
 }
@@ -125,7 +153,7 @@ fn call(to: Address, call: &impl SolCall) -> Value {
 
 /// The plan of the form's transfer, or its refusal.
 pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
-    let order = match closure(view).map_or_else(|| order(view), Err) {
+    let order = match closure(view).map_or_else(|| order(view).map_err(|it| it.sentence(view)), Err) {
         Ok(order) => order,
         Err(refusal) => return json!({"refusal": refusal}),
     };

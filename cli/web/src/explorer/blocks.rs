@@ -41,7 +41,8 @@ async fn figures(cx: &Context, chain: Chain<'_>) -> anyhow::Result<(u64, Markup)
         ("getPendingTxSize", json!([chain.id()])),
     ];
     let mut answers = chain.batch(asked).await?;
-    let (totals, pending): (Totals, U256) = (answers.take()?, answers.take()?);
+    let totals: Totals = answers.take()?;
+    let pending: U256 = answers.take()?;
     let source = chain.group.source.as_ref().map(ToString::to_string).unwrap_or_default();
     let markup = html! {
         div.figures #totals {

@@ -142,7 +142,9 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
             let asked = ["eth_getCode", "eth_getBalance", "eth_getTransactionCount"]
                 .map(|method| (method, json!([address, "latest"])));
             let mut answers = chain.batch(asked.to_vec()).await?;
-            let (code, balance, nonce): (Bytes, U256, U256) = (answers.take()?, answers.take()?, answers.take()?);
+            let code: Bytes = answers.take()?;
+            let balance: U256 = answers.take()?;
+            let nonce: U256 = answers.take()?;
             // FISCO's transactions leave no trace in the sender's state.
             let is_exact = !code.is_empty()
                 || !(balance | nonce).is_zero()

@@ -109,7 +109,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
     let trace = chain
         .ask::<Frame>(("debug_traceTransaction", json!([hash, {"tracer": "callTracer"}])))
         .await;
-    let frames = trace.as_ref().map(Frame::flattened).map_err(describe_error);
+    let frames = trace.as_ref().map(Frame::flattened);
     let first = |field| cx.address.query.parsed(field).unwrap_or(0);
     let mut addresses: Vec<_> = summary.to.or(summary.contract_address).into_iter().collect();
     addresses.extend(
@@ -319,7 +319,7 @@ fn events(view: View<'_>, receipt: &Receipt) -> Markup {
     }
 }
 
-fn call_tree(view: View<'_>, frames: &Result<Vec<(usize, &Frame)>, String>) -> Markup {
+fn call_tree(view: View<'_>, frames: &Result<Vec<(usize, &Frame)>, &anyhow::Error>) -> Markup {
     let title = t!(view, "Call tree", "调用树");
     match frames {
         Ok(frames) => {
@@ -330,7 +330,7 @@ fn call_tree(view: View<'_>, frames: &Result<Vec<(usize, &Frame)>, String>) -> M
             ui::card_with("calls", title, html! { (all) }, list)
         }
         Err(why) => {
-            let help = html! { p { (sentence(why)) } };
+            let help = html! { p { (sentence(&describe_error(why))) } };
             ui::card(
                 "calls",
                 title,

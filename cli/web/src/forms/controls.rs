@@ -19,6 +19,7 @@ pub(super) struct Proposal {
 }
 
 /// Why a form writes nothing.
+#[derive(Clone)]
 pub(super) struct Refusal(pub(super) Markup);
 
 impl From<String> for Refusal {

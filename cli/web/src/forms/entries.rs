@@ -29,7 +29,7 @@ struct Target<'a> {
 
 impl<'a> Target<'a> {
     /// The group that the address names, else the first, and its control.
-    fn chosen(cx: &'a Context, sources: &Sources<'a>) -> (Markup, Result<Self, String>) {
+    fn chosen(cx: &'a Context, sources: &Sources<'a>) -> (Markup, Result<Self, Refusal>) {
         let names = || sources.manifests.groups.keys();
         let name = names().find(|it| cx.address.query.get("group").is_none_or(|wanted| it.as_str() == wanted));
         let control = select(
@@ -57,7 +57,7 @@ impl<'a> Target<'a> {
                     )
                 })
             });
-        (control, target)
+        (control, target.map_err(Refusal::from))
     }
 
     /// Tries a vote on a copy of the chain's state. Gives the number of the change, and its consequences.
@@ -122,7 +122,7 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
         (boxes("radio", t!(cx, "New role", "新角色"), "role", &[role], roles))
     };
     let propose = || -> Result<Proposal, Refusal> {
-        let target = target.as_ref().map_err(String::clone)?;
+        let target = target.as_ref().map_err(Refusal::clone)?;
         if !node.is_empty() && !nodes.contains_key(node) {
             let absent = t!(
                 cx,
@@ -219,7 +219,7 @@ pub(super) fn seat(cx: &Context, sources: &Sources<'_>) -> Filled {
         (number(t!(cx, "New weight", "新权重"), "weight", weight, [0, 1_000_000], t!(cx, "0 takes its seat away.", "填 0 表示取消席位。")))
     };
     let propose = || -> Result<Proposal, Refusal> {
-        let target = target.as_ref().map_err(String::clone)?;
+        let target = target.as_ref().map_err(Refusal::clone)?;
         let account = account_of(agency).filter(|_| names().any(|it| it == agency));
         let account = account.ok_or_else(|| {
             t!(

@@ -175,7 +175,9 @@ fn agency(position: usize, name: &str, sector: Sector, is_crowded: bool) -> Mark
 }
 
 fn shape(tone: Tone, side: f64, above: f64) -> Markup {
-    let (side, x, y) = (side.round(), (-side / 2.0).round(), (-side / 2.0 - above).round());
+    let x = (-side / 2.0).round();
+    let y = (-side / 2.0 - above).round();
+    let side = side.round();
     html! { use href=(tone.symbol()) x=(x) y=(y) width=(side) height=(side) {} }
 }
 
