@@ -58,7 +58,7 @@ sol! {
         function allowedRebalancers() returns (address[]);
     }
 
-    interface Twin {
+    interface WrappedToken {
         function initialize(uint256 supply, string name, string symbol, address hook, address ism, address owner);
     }
 

@@ -53,7 +53,7 @@ pub(crate) const LOCK: Pinned = Pinned(
     "HypERC20Collateral",
     b256!("75a4561d1a2ec51783ca981287dd64ba343a39820da5348c1b900c04d4684b11"),
 );
-pub(crate) const TWIN: Pinned = Pinned(
+pub(crate) const WRAPPED_TOKEN: Pinned = Pinned(
     "HypERC20",
     b256!("adc8ea2f8932b7e3fd6c159c044d48de1d7fea23dcdd4201656734acca107e1b"),
 );
@@ -102,7 +102,7 @@ impl Artifacts {
             );
             Ok((hash, code.into()))
         };
-        let all = [SAFE, SAFE_PROXY, MULTI_SEND, MULTISIG, MAILBOX, LOCK, TWIN];
+        let all = [SAFE, SAFE_PROXY, MULTI_SEND, MULTISIG, MAILBOX, LOCK, WRAPPED_TOKEN];
         all.into_iter().map(read).collect::<Result<_, _>>().map(Self)
     }
 

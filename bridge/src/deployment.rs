@@ -140,14 +140,14 @@ impl Deployment {
 
     /// Returns the Merkle tree address, root and index of the Hyperlane checkpoint for `message`. This bridge has no
     /// Merkle tree, and fills them with the origin's mailbox, the destination's epoch and the message's nonce.
-    fn checkpoint(&self, origin: Side, message: &Message, era: u64) -> (B256, B256, [u8; 4]) {
+    fn checkpoint(&self, origin: Side, message: &Message, epoch: u64) -> (B256, B256, [u8; 4]) {
         let tree = self.sides[origin].mailbox.into_word();
-        (tree, U256::from(era).into(), message.nonce.to_be_bytes())
+        (tree, U256::from(epoch).into(), message.nonce.to_be_bytes())
     }
 
-    /// Returns the digest that validators sign to approve `message` in the epoch `era`.
-    pub fn digest(&self, origin: Side, message: &Message, era: u64) -> B256 {
-        let (tree, root, index) = self.checkpoint(origin, message, era);
+    /// Returns the digest that validators sign to approve `message` in `epoch`.
+    pub fn digest(&self, origin: Side, message: &Message, epoch: u64) -> B256 {
+        let (tree, root, index) = self.checkpoint(origin, message, epoch);
         let domain = keccak256([&message.origin.to_be_bytes()[..], &tree[..], b"HYPERLANE"].concat());
         eip191_hash_message(keccak256(
             [&domain[..], &root[..], &index[..], &message.id()[..]].concat(),
@@ -156,8 +156,8 @@ impl Deployment {
 
     /// Returns the call that delivers `message` to the destination's mailbox with exactly these `signatures`. They must
     /// be in the order of the validator list.
-    pub fn process(&self, origin: Side, message: &Message, era: u64, signatures: &[Signature]) -> Call {
-        let (tree, root, index) = self.checkpoint(origin, message, era);
+    pub fn process(&self, origin: Side, message: &Message, epoch: u64, signatures: &[Signature]) -> Call {
+        let (tree, root, index) = self.checkpoint(origin, message, epoch);
         let mut metadata = [&tree[..], &root[..], &index[..]].concat();
         metadata.extend(signatures.iter().flat_map(Signature::bytes));
         let function = Mailbox::processCall {
@@ -179,6 +179,6 @@ impl Deployment {
         let needed = usize::from(destination.threshold);
         let signed = destination.validators.iter().filter_map(|it| signatures.get(it));
         let signed: Vec<_> = signed.take(needed).copied().collect();
-        (signed.len() == needed).then(|| self.process(origin, message, destination.era, &signed))
+        (signed.len() == needed).then(|| self.process(origin, message, destination.epoch, &signed))
     }
 }

@@ -8,7 +8,7 @@ use alloy_primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
 use althing_bridge_types::Side;
 
-use crate::abi::{Charter, Founder, Lock, Mailbox, Multisig, Ownable, Router, Safe, Twin};
+use crate::abi::{Charter, Founder, Lock, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
 use crate::artifacts::{self, Artifacts, Pinned};
 use crate::deployment::Deployment;
 
@@ -115,7 +115,11 @@ pub(crate) fn batches(deployment: &Deployment, side: Side, charter: &Charter) ->
     let mut tokens = router(deployment, side, charter);
     tokens.push(call(own.router, &enroll));
     tokens.push(call(own.router, &Ownable::transferOwnershipCall { owner: own.safe }));
-    let last = if side == Side::Foreign { "the lock" } else { "the twin" };
+    let last = if side == Side::Foreign {
+        "the lock"
+    } else {
+        "the wrapped token"
+    };
     [
         ("Safe's code", vec![Step::Pinned(artifacts::SAFE, Vec::new())]),
         ("the Safe and the security module", signers),
@@ -166,7 +170,7 @@ fn router(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<Step> {
             call(own.router, &Lock::initializeCall { hook, ism, owner }),
         ],
         Side::Home => {
-            let initialize = Twin::initializeCall {
+            let initialize = WrappedToken::initializeCall {
                 supply: U256::ZERO,
                 name: charter.name.clone(),
                 symbol: charter.symbol.clone(),
@@ -175,7 +179,10 @@ fn router(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<Step> {
                 owner,
             };
             vec![
-                Step::Pinned(artifacts::TWIN, arguments(B256::with_last_byte(charter.decimals))),
+                Step::Pinned(
+                    artifacts::WRAPPED_TOKEN,
+                    arguments(B256::with_last_byte(charter.decimals)),
+                ),
                 call(own.router, &initialize),
             ]
         }

@@ -30,7 +30,7 @@ pub struct OnChain {
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
     pub paused: bool,
-    pub era: u64,
+    pub epoch: u64,
     /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,

@@ -249,7 +249,7 @@ impl Reader<'_> {
             restricted: list.restricted,
             listed: list.accounts.into_iter().collect(),
             paused: self.get(hook, Hook::pausedCall).await?,
-            era: self.get(hook, Hook::eraCall).await?,
+            epoch: self.get(hook, Hook::eraCall).await?,
             founding: Founding {
                 threshold: charter.threshold,
                 accounts: charter.validators.into_iter().collect(),

@@ -16,7 +16,7 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The group that has the token's twin
+    - description: The group that has the wrapped token
       jsonPath: .spec.group
       name: Group
       type: string
@@ -176,7 +176,7 @@ spec:
                 - message: endpointsSecretName needs chainId, against which every endpoint is checked
                   rule: has(self.group) || has(self.chainId)
               group:
-                description: The name of the Group in this namespace that has the token's twin.
+                description: The name of the Group in this namespace that has the wrapped token.
                 maxLength: 40
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$

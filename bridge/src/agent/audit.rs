@@ -32,7 +32,7 @@ pub(super) struct Verdict {
     pub sums: Sums,
     pub problems: Vec<Problem>,
     /// The chain whose Safe should now begin the epoch that this agency has declared, if any.
-    pub era_due: Option<Side>,
+    pub epoch_due: Option<Side>,
 }
 
 /// Evidence that a chain has lost final blocks. Each entry is the epoch in which it appeared and a description.
@@ -42,7 +42,7 @@ impl Audit {
     pub(super) fn check(
         &mut self,
         view: View<'_>,
-        board: &SignaturePool,
+        signature_pool: &SignaturePool,
         config: &Config,
         own: Address,
         now_ms: u64,
@@ -56,20 +56,21 @@ impl Audit {
         };
         let mut signs = self.lost_blocks(view);
         signs.extend(self.unknown_deliveries(view, now_ms, is_old));
-        let (mut problems, is_own_unknown) = false_signatures(view, board, config, own, is_old, &mut signs);
+        let (mut problems, is_own_unknown) = false_signatures(view, signature_pool, config, own, is_old, &mut signs);
 
-        let eras = view.eras();
+        let epochs = view.epochs();
         let declared = config.reconciled;
         let needed = signs.iter().map(|sign| sign.0.saturating_add(1)).max().unwrap_or(0);
-        let era_due = if declared > eras.home.max(eras.foreign) {
+        let epoch_due = if declared > epochs.home.max(epochs.foreign) {
             Some(Side::Home)
         } else {
-            (declared == eras.home && declared > eras.foreign && declared >= needed).then_some(Side::Foreign)
+            (declared == epochs.home && declared > epochs.foreign && declared >= needed).then_some(Side::Foreign)
         };
-        let is_final = |side: Side| view.histories[side].era_began() <= Some(view.histories[side].final_height());
-        let is_changing = eras.home != eras.foreign || declared > eras.home || !Side::BOTH.into_iter().all(is_final);
+        let is_final = |side: Side| view.histories[side].epoch_began() <= Some(view.histories[side].final_height());
+        let is_changing =
+            epochs.home != epochs.foreign || declared > epochs.home || !Side::BOTH.into_iter().all(is_final);
         if !signs.is_empty() || is_changing {
-            problems.push(unreconciled(&signs, sums, declared, needed.max(eras.home)));
+            problems.push(unreconciled(&signs, sums, declared, needed.max(epochs.home)));
         } else if !self.unknown.is_empty() || is_own_unknown {
             problems.push(Problem {
                 cause: Cause::CatchingUp,
@@ -85,29 +86,29 @@ impl Audit {
         Verdict {
             sums,
             problems,
-            era_due,
+            epoch_due,
         }
     }
 
     fn lost_blocks(&mut self, view: View<'_>) -> Signs {
         let mut signs = Signs::new();
-        let eras = view.eras();
+        let epochs = view.epochs();
         for side in Side::BOTH {
-            self.lost[side].take_if(|(_, era)| *era < eras.home.min(eras.foreign));
-            if let Some((block, era)) = self.lost[side] {
-                signs.push((era, format!("{side} has taken back its final block {}", block.number)));
+            self.lost[side].take_if(|(_, epoch)| *epoch < epochs.home.min(epochs.foreign));
+            if let Some((block, epoch)) = self.lost[side] {
+                signs.push((epoch, format!("{side} has taken back its final block {}", block.number)));
             }
             if let Some(block) = view.histories[side].recovery() {
-                signs.push((eras[side], format!("{side} was recovered in block {block}")));
+                signs.push((epochs[side], format!("{side} was recovered in block {block}")));
             }
         }
-        // The group begins an era first, and nothing is signed in it until the foreign chain has followed.
+        // The group begins an epoch first, and nothing is signed in it until the foreign chain has followed.
         let home = &view.histories.home;
-        if eras.foreign > eras.home {
-            signs.push((eras.foreign, "the group has lost the last reconciliation".to_owned()));
-        } else if eras.foreign < eras.home && home.delivered.values().any(|block| home.is_in_era(*block)) {
+        if epochs.foreign > epochs.home {
+            signs.push((epochs.foreign, "the group has lost the last reconciliation".to_owned()));
+        } else if epochs.foreign < epochs.home && home.delivered.values().any(|block| home.is_in_epoch(*block)) {
             signs.push((
-                eras.home,
+                epochs.home,
                 "the foreign chain has lost the last reconciliation".to_owned(),
             ));
         }
@@ -122,7 +123,7 @@ impl Audit {
             let destination = &view.histories[origin.other()];
             let mut old = Vec::new();
             for (id, block) in &destination.delivered {
-                if !known.contains(id) && destination.is_in_era(*block) {
+                if !known.contains(id) && destination.is_in_epoch(*block) {
                     let since_ms = before.get(id).copied().unwrap_or(now_ms);
                     self.unknown.insert(*id, since_ms);
                     old.extend(is_old(since_ms).then(|| format!("{id} in block {block}")));
@@ -135,7 +136,7 @@ impl Audit {
                     "{} has delivered transfers that {origin} does not have, {count} in all ({named})",
                     origin.other()
                 );
-                signs.push((view.eras()[origin.other()], sign));
+                signs.push((view.epochs()[origin.other()], sign));
             }
         }
         signs
@@ -149,7 +150,7 @@ impl Audit {
 /// blocks and is added to `signs`.
 fn false_signatures(
     view: View<'_>,
-    board: &SignaturePool,
+    signature_pool: &SignaturePool,
     config: &Config,
     own: Address,
     is_old: impl Fn(u64) -> bool,
@@ -159,7 +160,7 @@ fn false_signatures(
     let mut counts: BTreeMap<Subject, u8> = BTreeMap::new();
     let mut is_own_unknown = false;
     let mut sign = None;
-    for (subject, signer, since_ms) in board.unknown() {
+    for (subject, signer, since_ms) in signature_pool.unknown() {
         is_own_unknown |= signer == own;
         if !is_old(since_ms) {
             continue;
@@ -184,8 +185,13 @@ fn false_signatures(
             .entry(signer)
             .or_insert_with(|| format!("a signature for {}", transfer()));
     }
-    signs.extend(sign.map(|sign| (view.eras().home, sign)));
-    offences.extend(board.muted.iter().map(|(signer, why)| (*signer, (*why).to_owned())));
+    signs.extend(sign.map(|sign| (view.epochs().home, sign)));
+    offences.extend(
+        signature_pool
+            .muted
+            .iter()
+            .map(|(signer, why)| (*signer, (*why).to_owned())),
+    );
     let problem = |(account, offence): (Address, String)| {
         let signer = config.settings.signers.iter().find(|it| it.account == account);
         let name = signer.map_or("a validator", |signer| &signer.agency);
@@ -203,7 +209,7 @@ fn false_signatures(
 fn unreconciled(signs: &Signs, sums: Sums, declared: u64, needed: u64) -> Problem {
     let mut facts: Vec<String> = signs.iter().map(|sign| sign.1.clone()).collect();
     if facts.is_empty() {
-        facts.push(format!("era {} is not yet final on both sides", declared.max(needed)));
+        facts.push(format!("epoch {} is not yet final on both sides", declared.max(needed)));
     }
     if !sums.deficit().is_zero() {
         facts.push(format!(

@@ -32,11 +32,11 @@ pub(super) struct Core {
     pub deployment: Deployment,
     pub key: Key,
     pub histories: Sides<History>,
-    pub board: SignaturePool,
+    pub signature_pool: SignaturePool,
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
     /// The higher of the two chains' epochs, as of the last step.
-    era: u64,
+    epoch: u64,
     /// The most recent transfers whose dispatch and delivery are both final, newest first, each with its origin chain.
     settled: VecDeque<(Side, Sent)>,
     /// The time at which each undelivered transfer was first seen to be final, by message id.
@@ -66,9 +66,9 @@ impl Core {
             deployment,
             key,
             histories: Sides::default(),
-            board: SignaturePool::default(),
+            signature_pool: SignaturePool::default(),
             audit: Audit::default(),
-            era: 0,
+            epoch: 0,
             settled: VecDeque::new(),
             final_ms: BTreeMap::new(),
             ready_ms: BTreeMap::new(),
@@ -81,7 +81,7 @@ impl Core {
     pub(super) fn forget(&mut self) {
         self.histories.foreign.forget();
         self.histories.home.forget();
-        self.board = SignaturePool::default();
+        self.signature_pool = SignaturePool::default();
         self.settled.clear();
     }
 
@@ -89,7 +89,7 @@ impl Core {
     /// stop until the block returns or a new epoch begins.
     pub(super) fn rewind(&mut self, side: Side) {
         if let Some(anchor) = self.histories[side].anchor.take() {
-            self.audit.lost[side].get_or_insert((anchor, self.era));
+            self.audit.lost[side].get_or_insert((anchor, self.epoch));
         }
         self.forget();
     }
@@ -98,7 +98,7 @@ impl Core {
     /// the signers have changed. Call this after reading the chains and before reading the published signatures.
     pub(super) fn settle(&mut self) {
         let Some(view) = View::of(&self.histories) else { return };
-        self.board.follow(view, self.key.address());
+        self.signature_pool.follow(view, self.key.address());
         for origin in Side::BOTH {
             for sent in history::settle(&mut self.histories, origin) {
                 self.settled.push_front((origin, sent));
@@ -120,9 +120,9 @@ impl Core {
     pub(super) fn step(&mut self, config: &Config, now_ms: u64) -> Option<Step> {
         let view = View::of(&self.histories)?;
         let own = self.key.address();
-        self.era = view.eras().home.max(view.eras().foreign);
-        self.board.review(&self.deployment, view, now_ms);
-        let verdict = self.audit.check(view, &self.board, config, own, now_ms);
+        self.epoch = view.epochs().home.max(view.epochs().foreign);
+        self.signature_pool.review(&self.deployment, view, now_ms);
+        let verdict = self.audit.check(view, &self.signature_pool, config, own, now_ms);
         for side in Side::BOTH {
             let snapshot = view.snapshots[side];
             // If an action is still needed after its nonce was used, its transaction has failed. Publishing signatures
@@ -143,7 +143,7 @@ impl Core {
             entries: Vec::new(),
             jobs: Sides::default(),
         };
-        let changes = Side::BOTH.map(|side| plan.change(side, config, verdict.era_due));
+        let changes = Side::BOTH.map(|side| plan.change(side, config, verdict.epoch_due));
         if !verdict.problems.iter().any(|problem| problem.cause.stops()) {
             Side::BOTH.into_iter().for_each(|origin| plan.transfers(origin));
         }
@@ -163,7 +163,7 @@ impl Core {
             deployment: &self.deployment,
             own,
             view,
-            board: &self.board,
+            signature_pool: &self.signature_pool,
             outboxes: &self.outboxes,
             failures: &self.failures,
             settled: &self.settled,
@@ -210,13 +210,13 @@ impl Plan<'_> {
         let (kind, nonce, subject) = entry;
         let key = &self.core.key;
         if signed.iter().all(|it| it.0 != key.address()) && self.want(Purpose::Publish(subject)) {
-            let era = self.view.eras().home;
+            let epoch = self.view.epochs().home;
             let Signature { r, s, v } = key.sign(digest());
             self.entries.push(Hook::Entry {
                 subject,
                 kind,
                 nonce,
-                era,
+                era: epoch,
                 r,
                 s,
                 v,
@@ -251,20 +251,20 @@ impl Plan<'_> {
         self.jobs[side].extend(call.map(|call| Job { purposes, call }));
     }
 
-    fn change(&mut self, side: Side, config: &Config, era_due: Option<Side>) -> Option<Change> {
+    fn change(&mut self, side: Side, config: &Config, epoch_due: Option<Side>) -> Option<Change> {
         let core = self.core;
         let settings = &self.view.snapshots[side].settings;
         let contracts = &core.deployment.sides[side];
-        let transaction = if era_due == Some(side) {
-            let era = config.reconciled;
-            let call = Call::new(contracts.hook, &Hook::setEraCall { era });
-            SafeTransaction::new(contracts, settings.safe_nonce, &[call], format!("begin era {era}"))
+        let transaction = if epoch_due == Some(side) {
+            let epoch = config.reconciled;
+            let call = Call::new(contracts.hook, &Hook::setEraCall { era: epoch });
+            SafeTransaction::new(contracts, settings.safe_nonce, &[call], format!("begin epoch {epoch}"))
         } else {
             next_change(&core.deployment, side, settings, &config.settings).ok()??
         };
         let hash = transaction.hash;
         let needed = settings.owners_threshold;
-        let signed = core.board.approvals(hash, &settings.owners);
+        let signed = core.signature_pool.approvals(hash, &settings.owners);
         if settings.owners.contains(&core.key.address()) {
             self.sign(
                 &signed,
@@ -300,9 +300,9 @@ impl Plan<'_> {
         for sent in view.under_way(origin).filter(|sent| view.is_final(origin, sent)) {
             let message = &sent.message;
             let purpose = Purpose::Deliver(sent.id);
-            let signed = core.board.signatures(origin, sent, &settings.validators);
+            let signed = core.signature_pool.signatures(origin, sent, &settings.validators);
             let entry = (signature_pool::kind(origin), message.nonce, sent.id);
-            self.sign(&signed, entry, || deployment.digest(origin, message, settings.era));
+            self.sign(&signed, entry, || deployment.digest(origin, message, settings.epoch));
             let is_due = !settings.paused
                 && self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
                 && self.has_room(side)

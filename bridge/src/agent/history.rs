@@ -26,7 +26,7 @@ pub(super) struct History {
     /// The block number of each delivery on this chain, by message id. An entry is removed once dispatch and delivery
     /// are both final.
     pub delivered: BTreeMap<B256, u64>,
-    eras: Vec<(u64, u64)>,
+    epochs: Vec<(u64, u64)>,
     recoveries: Vec<u64>,
 }
 
@@ -45,9 +45,12 @@ impl History {
         let is_gapless = (kept..)
             .zip(&events.sent)
             .all(|(at, it)| it.message.nonce as usize == at);
-        let mut eras = self.eras.iter().filter(|it| it.0 < from).chain(&events.eras);
-        let counts = (kept + events.sent.len(), eras.next_back().map_or(0, |it| it.1));
-        let stated = reading.snapshot.as_ref().map(|it| (it.sent as usize, it.settings.era));
+        let mut epochs = self.epochs.iter().filter(|it| it.0 < from).chain(&events.epochs);
+        let counts = (kept + events.sent.len(), epochs.next_back().map_or(0, |it| it.1));
+        let stated = reading
+            .snapshot
+            .as_ref()
+            .map(|it| (it.sent as usize, it.settings.epoch));
         if !is_gapless || stated.is_some_and(|stated| stated != counts) {
             return Err(EventsMissing);
         }
@@ -55,12 +58,12 @@ impl History {
         self.ids.truncate(kept);
         self.open.retain(|_, sent| sent.block < from);
         self.delivered.retain(|_, block| *block < from);
-        self.eras.retain(|it| it.0 < from);
+        self.epochs.retain(|it| it.0 < from);
         self.recoveries.retain(|block| *block < from);
         self.ids.extend(events.sent.iter().map(|sent| sent.id));
         self.open.extend(events.sent.iter().map(|it| (it.message.nonce, *it)));
         self.delivered.extend(events.delivered.iter().map(|it| (it.1, it.0)));
-        self.eras.extend(events.eras);
+        self.epochs.extend(events.epochs);
         self.recoveries.extend(events.recoveries);
         if self.anchor.is_none_or(|it| it.number < reading.last_final.number) {
             self.anchor = Some(reading.last_final);
@@ -86,19 +89,19 @@ impl History {
     }
 
     /// Returns the number of the block that began the current epoch, or `None` in the initial epoch.
-    pub(super) fn era_began(&self) -> Option<u64> {
-        self.eras.last().map(|it| it.0)
+    pub(super) fn epoch_began(&self) -> Option<u64> {
+        self.epochs.last().map(|it| it.0)
     }
 
     /// Returns whether `block` belongs to the current epoch. The block that begins an epoch counts towards the previous
     /// one, because no signature for the new epoch exists yet.
-    pub(super) fn is_in_era(&self, block: u64) -> bool {
-        self.era_began() < Some(block)
+    pub(super) fn is_in_epoch(&self, block: u64) -> bool {
+        self.epoch_began() < Some(block)
     }
 
     /// Returns the block number of the group's latest recovery from a lost quorum, if it happened in the current epoch.
     pub(super) fn recovery(&self) -> Option<u64> {
-        self.recoveries.last().copied().filter(|block| self.is_in_era(*block))
+        self.recoveries.last().copied().filter(|block| self.is_in_epoch(*block))
     }
 }
 
@@ -148,7 +151,7 @@ impl<'a> View<'a> {
         sent.block <= self.histories[origin].final_height()
     }
 
-    pub(super) fn eras(self) -> Sides<u64> {
-        Sides::from_fn(|side| self.snapshots[side].settings.era)
+    pub(super) fn epochs(self) -> Sides<u64> {
+        Sides::from_fn(|side| self.snapshots[side].settings.epoch)
     }
 }

@@ -27,7 +27,7 @@ pub(super) struct Sent {
 pub(super) struct Events {
     pub sent: Vec<Sent>,
     pub delivered: Vec<(u64, B256)>,
-    pub eras: Vec<(u64, u64)>,
+    pub epochs: Vec<(u64, u64)>,
     /// The numbers of the blocks that record a recovery of the group from a lost quorum.
     pub recoveries: Vec<u64>,
 }

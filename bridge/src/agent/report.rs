@@ -19,7 +19,7 @@ pub(super) struct Report<'a> {
     pub deployment: &'a Deployment,
     pub own: Address,
     pub view: View<'a>,
-    pub board: &'a SignaturePool,
+    pub signature_pool: &'a SignaturePool,
     pub outboxes: &'a Sides<Outbox>,
     pub failures: &'a BTreeMap<Purpose, (u64, Option<String>)>,
     pub settled: &'a VecDeque<(Side, Sent)>,
@@ -126,7 +126,7 @@ impl Report<'_> {
             left_today: settings.limits.per_day.map(|_| snapshot.left),
             has_allow_list: settings.restricted,
             paused: settings.paused,
-            era: settings.era,
+            epoch: settings.epoch,
             sent: snapshot.sent.into(),
             under_way: self.view.under_way(side).count() as u64,
         }
@@ -153,7 +153,7 @@ impl Report<'_> {
 
     fn progress(&self, origin: Side, sent: &Sent) -> Transfer {
         let settings = &self.view.snapshots[origin.other()].settings;
-        let signed = self.board.signatures(origin, sent, &settings.validators);
+        let signed = self.signature_pool.signatures(origin, sent, &settings.validators);
         let signed: BTreeMap<_, _> = signed.into_iter().collect();
         let delivery = self.deployment.delivery(origin, &sent.message, settings, &signed);
         let stage = match delivery {

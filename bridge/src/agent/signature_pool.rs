@@ -46,7 +46,7 @@ struct Held {
 /// The signatures of transfers and Safe transactions that were published on the group in the current epoch.
 #[derive(Debug, Default)]
 pub(super) struct SignaturePool {
-    era: u64,
+    epoch: u64,
     /// The accounts whose signatures are kept: the validators and Safe owners of both chains, and this agent.
     signers: BTreeSet<Address>,
     /// The number of the first block of the group that has not yet been searched for signatures.
@@ -71,11 +71,11 @@ impl SignaturePool {
         let accounts = settings.iter().flat_map(|it| it.validators.iter().chain(&it.owners));
         let signers: BTreeSet<Address> = accounts.copied().chain([own]).collect();
         let home = &view.snapshots.home.settings;
-        if (self.era, &self.signers) != (home.era, &signers) {
+        if (self.epoch, &self.signers) != (home.epoch, &signers) {
             *self = Self {
-                era: home.era,
+                epoch: home.epoch,
                 signers,
-                next: view.histories.home.era_began().unwrap_or(home.first_block),
+                next: view.histories.home.epoch_began().unwrap_or(home.first_block),
                 ..Self::default()
             };
         }
@@ -92,7 +92,7 @@ impl SignaturePool {
     /// most signatures belong to transfers that were delivered long ago.
     pub(super) fn add(&mut self, histories: &Sides<History>, entry: &Hook::Signed) {
         let Hook::Signed { signer, r, s, v, .. } = *entry;
-        if entry.era != self.era || !self.signers.contains(&signer) {
+        if entry.era != self.epoch || !self.signers.contains(&signer) {
             return;
         }
         let signature = Signature { r, s, v };
@@ -146,7 +146,7 @@ impl SignaturePool {
                 if held.is_checked || view.is_delivered(origin, sent) {
                     return true;
                 }
-                let digest = deployment.digest(origin, &sent.message, self.era);
+                let digest = deployment.digest(origin, &sent.message, self.epoch);
                 held.is_checked = held.signature.signer(digest) == Some(held.signer);
                 if !held.is_checked {
                     self.muted.insert(held.signer, "an invalid signature");

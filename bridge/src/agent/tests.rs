@@ -197,11 +197,11 @@ impl World {
             .home
             .iter()
             .take(next as usize)
-            .skip(core.board.next as usize);
+            .skip(core.signature_pool.next as usize);
         for entry in blocks.flat_map(|block| &block.entries) {
-            core.board.add(&core.histories, entry);
+            core.signature_pool.add(&core.histories, entry);
         }
-        core.board.next = next;
+        core.signature_pool.next = next;
         let step = core.step(&self.config, self.now_ms)?;
         for side in Side::BOTH {
             let outbox = &mut self.cores[agent].outboxes[side];
@@ -415,7 +415,7 @@ fn junk_of_a_validator_is_bounded_and_that_of_others_dropped() {
         },
     );
     world.look(0);
-    assert_eq!(world.cores[0].board.unknown().count(), UNKNOWN_MAX);
+    assert_eq!(world.cores[0].signature_pool.unknown().count(), UNKNOWN_MAX);
     world.now_ms += world.config.timing.patience_ms;
     let problems = world.look(0).problems;
     assert!(matches!(&problems[..], [it] if it.cause == Cause::FalseSignature && it.message.starts_with("agency-c")));

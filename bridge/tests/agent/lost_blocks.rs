@@ -74,9 +74,9 @@ async fn a_restore_stops_new_agents_and_voids_old_signatures() {
         .until(|it| it.changes.iter().any(|it| it.signers.len() == 1))
         .await
         .unwrap();
-    assert_eq!(rig.after_reading(1).await.chains.unwrap().home.era, 0);
+    assert_eq!(rig.after_reading(1).await.chains.unwrap().home.epoch, 0);
     rig.declare(|it| it.config.reconciled = 1);
-    let has_begun = |it: &Status| it.chains.iter().any(|it| it.foreign.era == 1);
+    let has_begun = |it: &Status| it.chains.iter().any(|it| it.foreign.epoch == 1);
     rig.agents[0].until(has_begun).await.unwrap();
     rig.agents[0].reports(Cause::Deficit, "lacks 100").await.unwrap();
     let refusal = rig.clients.foreign.transact(&rig.user, &kept).await.unwrap_err();

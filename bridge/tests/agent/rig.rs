@@ -92,7 +92,7 @@ impl Rig {
         self.transfer(Side::Home, ALICE, amount).await.unwrap();
     }
 
-    /// Starts two agents, and has them give the user 1,000 twins.
+    /// Starts two agents, and has them give the user 1,000 wrapped tokens.
     pub(crate) async fn warm_up(&mut self) {
         self.start();
         self.deposit(self.user.address(), 1000).await;

@@ -86,16 +86,16 @@ async fn a_long_allow_list_is_completed_and_removed_in_steps() {
 }
 
 #[tokio::test]
-async fn a_new_era_voids_the_signatures_of_the_old_one() {
+async fn a_new_epoch_voids_the_signatures_of_the_old_one() {
     let rig = Rig::start().await;
     let message = rig.begin(Foreign, ALICE, 100).await;
-    let begin = |era| Call::new(rig.deployment.sides.home.hook, &Hook::setEraCall { era });
+    let begin = |epoch| Call::new(rig.deployment.sides.home.hook, &Hook::setEraCall { era: epoch });
     rig.by_hand(Home, begin(1)).await.unwrap();
     refused(rig.by_hand(Home, begin(0)).await, "GS013");
     refused(rig.deliver(Foreign, &message).await, "another era");
     let on_chain = rig.verify(Home).await.unwrap();
-    let signed_in = |era| {
-        let signed = signatures(&rig.keys, rig.deployment.digest(Foreign, &message, era));
+    let signed_in = |epoch| {
+        let signed = signatures(&rig.keys, rig.deployment.digest(Foreign, &message, epoch));
         rig.deployment.delivery(Foreign, &message, &on_chain, &signed).unwrap()
     };
     refused(rig.send(Home, &signed_in(0)).await, "!threshold");

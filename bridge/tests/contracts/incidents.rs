@@ -2,7 +2,7 @@
 
 use alloy_primitives::{Address, B256, Bytes, U256};
 use alloy_sol_types::{SolCall, sol};
-use althing_bridge::abi::{Erc20, Hook, Mailbox, Multisig, Ownable, Twin};
+use althing_bridge::abi::{Erc20, Hook, Mailbox, Multisig, Ownable, WrappedToken};
 use althing_bridge::rpc::Client;
 use althing_bridge::testing::{self, TestToken};
 use althing_bridge::{Call, Message, Signature, check_settings};
@@ -237,7 +237,7 @@ async fn ronin_2024_nothing_is_left_to_initialize() {
         Call::new(home.multisig, &multisig),
         Call::new(home.multisig_code, &multisig),
         Call::new(home.mailbox, &Mailbox::initializeCall::default()),
-        Call::new(home.router, &Twin::initializeCall::default()),
+        Call::new(home.router, &WrappedToken::initializeCall::default()),
     ];
     for call in calls {
         refused(rig.send(Home, &call).await, "already initialized");
@@ -308,10 +308,10 @@ async fn a_waiting_transfer_is_delivered_by_hand() {
             .unwrap()
     };
     assert_eq!(state(0).await.stage, Stage::Confirming);
-    // The first signs another era, which counts for nothing.
-    for (key, era) in rig.keys.iter().zip([1, 0, 0, 0]) {
+    // The first signs another epoch, which counts for nothing.
+    for (key, epoch) in rig.keys.iter().zip([1, 0, 0, 0]) {
         assert_eq!(state(u64::MAX).await.stage, Stage::Signing);
-        let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, era));
+        let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, epoch));
         let entries = vec![Hook::Entry {
             subject: message.id(),
             r,

@@ -18,7 +18,7 @@ fn limits(minimum: u64, per_transfer: u64, per_day: u64) -> Limits {
     }
 }
 
-/// Gives the user twins.
+/// Gives the user wrapped tokens.
 async fn funded(adjust: impl FnOnce(&mut Settings)) -> Rig {
     let rig = Rig::with(adjust).await;
     let message = rig.begin(Foreign, rig.user.address(), 100).await;

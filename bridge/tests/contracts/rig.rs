@@ -102,7 +102,7 @@ impl Rig {
         self.deployment.message(Side::Foreign, 99, BOB, U256::from(amount))
     }
 
-    /// The delivery with the signatures of exactly these keys, in the era 0.
+    /// The delivery with the signatures of exactly these keys, in the epoch 0.
     pub(crate) fn signed(&self, origin: Side, message: &Message, keys: &[Key]) -> Call {
         let signed = signatures(keys, self.deployment.digest(origin, message, 0));
         let signed: Vec<_> = signed.into_values().collect();

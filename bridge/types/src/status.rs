@@ -167,7 +167,7 @@ pub struct ChainStatus {
     pub paused: bool,
     /// The bridge's current epoch on this chain. It increases when the agencies reconcile the chains after a loss of
     /// final blocks.
-    pub era: u64,
+    pub epoch: u64,
     /// The total number of transfers sent from this chain.
     pub sent: u64,
     /// The number of transfers from this chain that are not yet delivered.

@@ -44,9 +44,9 @@ enum Command {
         #[arg(long = "as", value_name = "AGENCY")]
         agency: Option<String>,
     },
-    /// Lock tokens on the foreign chain, and wait for their twins on the group
+    /// Lock tokens on the foreign chain, and wait for the wrapped tokens on the group
     Deposit(TransferArgs),
-    /// Burn twins on the group, and wait for the tokens on the foreign chain
+    /// Burn wrapped tokens on the group, and wait for the tokens on the foreign chain
     Withdraw(TransferArgs),
     /// Check the contracts and show their settings, or show the transfers of one transaction
     Status {

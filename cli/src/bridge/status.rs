@@ -40,7 +40,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
                 "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
                 "limits": set.limits, "leftToday": set.limits.per_day.map(|_| sums.left),
-                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "era": set.era,
+                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "epoch": set.epoch,
                 "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe_nonce,
             })
         });

@@ -183,7 +183,7 @@ pub enum Symptom {
 
 const fn agent_headline(cause: Cause) -> &'static str {
     match cause {
-        Cause::Deficit => "the locked tokens do not cover their twins",
+        Cause::Deficit => "the locked tokens do not cover the wrapped tokens",
         Cause::Unreconciled => "both sides must be reconciled",
         Cause::WrongContracts => "the contracts are not those of this bridge",
         Cause::BadConfig => "the agent cannot use its files",

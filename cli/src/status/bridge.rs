@@ -23,7 +23,7 @@ const SENTENCE_CHARS_MAX: usize = 600;
 pub struct BridgeState {
     pub namespace: Namespace,
     pub name: BridgeName,
-    /// The Group with the twin; `None` without the Bridge's manifest.
+    /// The Group with the wrapped token; `None` without the Bridge's manifest.
     pub group: Option<String>,
     /// The Group that locks the token, if the foreign chain is one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -58,7 +58,7 @@ pub enum BridgeVerdict {
     Paused,
     /// Too few agents sign, the contracts are wrong, or the agencies have yet to reconcile.
     Stopped,
-    /// An agent finds less locked than there are twins.
+    /// An agent finds less locked than there are wrapped tokens.
     Deficit,
     NotDeployed,
     /// All own agents are suspended.

@@ -1,4 +1,4 @@
-//! Bridge: an ERC-20 token of a foreign chain, and its twin on a group.
+//! Bridge: an ERC-20 token of a foreign chain, and a wrapped token on a group.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube_derive::{CustomResource, KubeSchema};
@@ -33,7 +33,7 @@ const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contra
     doc = "A token bridge between a foreign chain and a group, with one agent for each agency that signs.",
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
-    printcolumn(name = "Group", type_ = "string", json_path = ".spec.group", description = "The group that has the token's twin"),
+    printcolumn(name = "Group", type_ = "string", json_path = ".spec.group", description = "The group that has the wrapped token"),
     printcolumn(name = "Threshold", type_ = "integer", json_path = ".spec.threshold", description = "The signatures that a transfer needs"),
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the agents of this namespace sign and deliver"),
     printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether the contracts agree with the manifest"),
@@ -50,7 +50,7 @@ const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contra
 )]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeSpec {
-    /// The name of the Group in this namespace that has the token's twin.
+    /// The name of the Group in this namespace that has the wrapped token.
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub group: String,
     /// The chain on which the token is locked.
@@ -125,7 +125,7 @@ pub struct ForeignChain {
     pub finality: Option<BridgeFinality>,
 }
 
-/// When a block of the foreign chain counts as final. A deposit that is taken back later is a loss for all holders of the twin.
+/// When a block of the foreign chain counts as final. A deposit that is taken back later is a loss for all holders of the wrapped token.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[x_kube(validation = Rule::new("has(self.tag) != has(self.depth)").message("exactly one of tag and depth must be given"))]
 pub struct BridgeFinality {

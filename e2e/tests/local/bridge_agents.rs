@@ -218,9 +218,12 @@ async fn three_hundred_transfers_complete_once_through_all_faults() {
         let lock = scene
             .balance(Side::Foreign, scene.deployment.sides.foreign.router)
             .await;
-        let twin = scene.deployment.sides.home.router;
-        let supply = home.call(twin, &Erc20::totalSupplyCall, Block::Latest).await.unwrap();
-        assert!(supply <= U256::from(lock), "{supply} twins for {lock} tokens");
+        let wrapped_token = scene.deployment.sides.home.router;
+        let supply = home
+            .call(wrapped_token, &Erc20::totalSupplyCall, Block::Latest)
+            .await
+            .unwrap();
+        assert!(supply <= U256::from(lock), "{supply} wrapped tokens for {lock} tokens");
     }
     scene.anvil("evm_setIntervalMining", json!([1])).await;
     let late = expected.remove(&(Side::Home, scene.user.address())).unwrap_or_default() / 0xdead;

@@ -63,8 +63,8 @@ async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
         .unwrap();
     let approval = wallet(&mut browser, "return Number(`0x${wallet.sent[0].data.slice(-64)}`)").await;
     assert_eq!(approval, 12_000_000_001_u64);
-    let twins = bridge.balance(Side::Home, user).await.unwrap();
-    assert_eq!(twins, U256::from(12_000_000_001_u64));
+    let wrapped = bridge.balance(Side::Home, user).await.unwrap();
+    assert_eq!(wrapped, U256::from(12_000_000_001_u64));
 
     // The agents still sign, since that costs nothing on the group.
     for agent in &bridge.settings.foreign.validators {

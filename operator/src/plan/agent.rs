@@ -70,7 +70,7 @@ pub struct InForce {
     pub validators: BTreeSet<Address>,
     pub threshold: u8,
     pub paused: bool,
-    pub era: u64,
+    pub epoch: u64,
 }
 
 impl From<&Status> for AgentReport {
@@ -97,7 +97,7 @@ impl From<&Status> for AgentReport {
             validators: it.validators.iter().take(VALIDATORS_MAX).copied().collect(),
             threshold: it.threshold,
             paused: it.paused,
-            era: it.era,
+            epoch: it.epoch,
         };
         Self {
             obstacle: status.obstacle().map(problem),

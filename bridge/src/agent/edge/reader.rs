@@ -141,7 +141,7 @@ impl Request<'_> {
             };
             snapshot = Some(self.snapshot(client, settings).await?);
         }
-        let has_eras = snapshot.as_ref().is_none_or(|it| it.settings.era > 0);
+        let has_epochs = snapshot.as_ref().is_none_or(|it| it.settings.epoch > 0);
         let last_final = if self.final_height < self.to {
             block(client, self.final_height).await?
         } else {
@@ -151,7 +151,7 @@ impl Request<'_> {
             from,
             tip,
             last_final,
-            events: self.events(client, from, has_eras).await?,
+            events: self.events(client, from, has_epochs).await?,
             snapshot,
         };
         Ok(Outcome::Read(Box::new(reading), is_checked))
@@ -184,11 +184,11 @@ impl Request<'_> {
         })
     }
 
-    async fn events(&self, client: &Client, from: u64, has_eras: bool) -> Result<Events, Error> {
+    async fn events(&self, client: &Client, from: u64, has_epochs: bool) -> Result<Events, Error> {
         let own = &self.deployment.sides[self.side];
         let transfers = vec![Mailbox::Dispatch::SIGNATURE_HASH, Mailbox::ProcessId::SIGNATURE_HASH];
         let mut sources = vec![(own.mailbox, transfers), (GOVERNANCE, vec![Recovered::SIGNATURE_HASH])];
-        sources.extend(has_eras.then(|| (own.hook, vec![Hook::EraBegan::SIGNATURE_HASH])));
+        sources.extend(has_epochs.then(|| (own.hook, vec![Hook::EraBegan::SIGNATURE_HASH])));
         let mut events = Events::default();
         for (address, kinds) in sources {
             let topics = vec![kinds];
@@ -220,7 +220,7 @@ impl Request<'_> {
         } else if let Some(event) = log.decode::<Mailbox::ProcessId>(own.mailbox) {
             events.delivered.push((block, event.messageId));
         } else if let Some(event) = log.decode::<Hook::EraBegan>(own.hook) {
-            events.eras.push((block, event.era));
+            events.epochs.push((block, event.era));
         } else if log.decode::<Recovered>(GOVERNANCE).is_some() {
             events.recoveries.push(block);
         }
@@ -239,7 +239,7 @@ pub(super) struct Entries {
 
 /// Fetches the signatures that `senders` published through the contract `hook` in blocks `from` to `to`. The search may
 /// end early at a server limit; the result names the last block covered.
-pub(super) async fn board(
+pub(super) async fn signatures(
     client: &Client,
     hook: Address,
     senders: &[Address],

@@ -186,7 +186,7 @@ impl Agent {
             Box::pin(self.read_chain(side)).await.map_err(|halt| (side, halt))?;
         }
         self.core.settle();
-        self.read_board().await.map_err(|it| (Side::Home, it.into()))
+        self.read_signatures().await.map_err(|it| (Side::Home, it.into()))
     }
 
     async fn read_chain(&mut self, side: Side) -> Result<(), Halt> {
@@ -287,21 +287,21 @@ impl Agent {
         Ok(())
     }
 
-    async fn read_board(&mut self) -> Result<(), Failure> {
+    async fn read_signatures(&mut self) -> Result<(), Failure> {
         let core = &mut self.core;
         let hook = core.deployment.sides.home.hook;
         let head = core.histories.home.tip.map_or(0, |it| it.number);
-        while core.board.next <= head {
-            let senders = core.board.senders(core.key.address());
-            let from = core.board.next;
-            let search = async |it: &_| Ok(reader::board(it, hook, &senders, from, head).await?);
+        while core.signature_pool.next <= head {
+            let senders = core.signature_pool.senders(core.key.address());
+            let from = core.signature_pool.next;
+            let search = async |it: &_| Ok(reader::signatures(it, hook, &senders, from, head).await?);
             let found = self.files.endpoints.home.agreed(search).await?;
             for entry in &found.entries {
-                core.board.add(&core.histories, entry);
+                core.signature_pool.add(&core.histories, entry);
             }
             let floods = found.floods.iter().map(|sender| (*sender, "a flood of signatures"));
-            core.board.muted.extend(floods);
-            core.board.next = found.last + 1;
+            core.signature_pool.muted.extend(floods);
+            core.signature_pool.next = found.last + 1;
         }
         Ok(())
     }

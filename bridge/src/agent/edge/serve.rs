@@ -97,7 +97,7 @@ impl Published {
                 ),
                 (
                     metrics::SUPPLY,
-                    "The supply of the twin",
+                    "The supply of the wrapped token",
                     whole(sums.supply, token.decimals),
                 ),
                 (

@@ -48,7 +48,7 @@ pub(crate) fn verdict(cx: &Context, verdict: BridgeVerdict) -> State {
 fn none(cx: &Context) -> Page {
     let help = t!(
         cx,
-        "A bridge locks a token on another chain, and gives its twin on a group.",
+        "A bridge locks a token on another chain, and gives a wrapped token on a group.",
         "跨链桥在另一条链上锁定代币，并在群组中发行对应的映射代币。"
     );
     let body = ui::empty(
@@ -137,7 +137,7 @@ fn figures(cx: &Context, bridge: &BridgeState) -> Markup {
         div #sums .figures.summary.sums.(state.tone.class()) {
             (ui::figure(t!(cx, "State", "状态"), html! { (ui::icon(state.tone)) " " (state.text) }, liveness(cx, bridge)))
             (ui::figure(t!(cx, "Locked", "已锁定"), sum(|it| it.locked), cover))
-            (ui::figure(t!(cx, "Supply of the twin", "映射代币总量"), sum(|it| it.supply), t!(cx, "on the group", "位于群组")))
+            (ui::figure(t!(cx, "Supply of the wrapped token", "映射代币总量"), sum(|it| it.supply), t!(cx, "on the group", "位于群组")))
             (ui::figure(t!(cx, "Under way", "在途"), sum(|it| it.under_way), count.unwrap_or_default()))
         }
     }

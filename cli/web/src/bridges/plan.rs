@@ -170,7 +170,7 @@ pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
             t!(view, "Your account has less than {tokens} on {from}.", "您在 {from} 上的余额不足 {tokens}。")},
     ]);
     let mut steps = vec![];
-    // The twin is burnt by its own contract, which needs no approval.
+    // The wrapped token is burnt by its own contract, which needs no approval.
     if origin == Side::Foreign {
         let owner = sender;
         let spender = here.router;

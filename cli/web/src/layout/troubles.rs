@@ -119,7 +119,7 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
     }
 }
 
-/// Twins that nothing backs are still accepted in payment, so every reader should know.
+/// Wrapped tokens that nothing backs are still accepted in payment, so every reader should know.
 fn deficits(cx: &Context) -> Markup {
     let title = t!(
         cx,

@@ -267,7 +267,7 @@ fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> Cond
             .collect(),
         threshold: bridge.settings.threshold,
         paused: bridge.settings.paused,
-        era: bridge.reconciled,
+        epoch: bridge.reconciled,
     };
     if !changes.is_empty() {
         update(ConditionStatus::False, Reason::ChainDiffers, &changes.join("; "))
