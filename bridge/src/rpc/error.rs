@@ -3,10 +3,9 @@
 use alloy_primitives::{Address, B256, Bytes};
 use alloy_sol_types::{Revert, SolError};
 use althing_client::jsonrpc::ErrorObject;
+use althing_types::rpc_code::{LIMIT_EXCEEDED, REVERTED};
 
 const TEXT_CHARACTERS_MAX: usize = 400;
-/// The JSON-RPC error code that a group's node returns when a log query has too many results.
-const LIMIT_EXCEEDED: i64 = -32005;
 
 /// The failure of a JSON-RPC request, contract call or transaction.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,22 +44,19 @@ pub enum Error {
 
 impl Error {
     /// Returns whether the query failed because its results do not fit in one response.
-    pub(crate) const fn is_too_much(&self) -> bool {
-        matches!(
-            self,
-            Self::TooLong { .. }
-                | Self::Refused {
-                    code: LIMIT_EXCEEDED,
-                    ..
-                }
-        )
+    pub(crate) fn is_too_much(&self) -> bool {
+        match self {
+            Self::TooLong { .. } => true,
+            Self::Refused { code, .. } => *code == i64::from(LIMIT_EXCEEDED),
+            _ => false,
+        }
     }
 
     /// Converts the `error` member of a JSON-RPC response into `Reverted` or `Refused`.
     pub(super) fn of(endpoint: &str, error: &ErrorObject) -> Self {
         let message = error.message.as_str();
         // Some third-party servers mark a revert only by this text.
-        if error.code == 3 || message.contains("execution reverted") {
+        if error.code == i64::from(REVERTED) || message.contains("execution reverted") {
             let data = error.data.as_str().and_then(|data| data.parse::<Bytes>().ok());
             let revert = data.and_then(|data| Revert::abi_decode(&data).ok());
             return Self::Reverted(printable(revert.as_ref().map_or(message, Revert::reason)));
