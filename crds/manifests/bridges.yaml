@@ -59,8 +59,8 @@ spec:
             properties:
               allowList:
                 description: |-
-                  The accounts on the group that may receive deposits. Without the field all may, and an empty list admits none. Withdrawals are
-                  always open.
+                  The accounts on the group that may receive deposits. If unset, every account may; an empty list allows none. The
+                  list does not restrict withdrawals.
                 items:
                   maxLength: 42
                   minLength: 42
@@ -70,23 +70,28 @@ spec:
                 nullable: true
                 type: array
               contracts:
-                description: The addresses that `althing bridge deploy` prints. No agent runs without them.
+                description: |-
+                  The addresses of the deployed contracts, as printed by `althing bridge deploy`. No agent runs until they are
+                  set.
                 nullable: true
                 properties:
                   foreign:
-                    description: "On the foreign chain: `0x` and 40 hex digits, in quotation marks."
+                    description: >-
+                      The bridge's address on the foreign chain, as a quoted string of `0x` and 40
+                      hex digits.
                     maxLength: 42
                     minLength: 42
                     pattern: ^0x[0-9a-fA-F]{40}$
                     type: string
                   founding:
                     description: |-
-                      The first owners whom this agency trusts. Agents refuse contracts that began with a lower threshold or another account.
-                      Defaults to `signers` and `threshold`, so it is needed before a first signer is replaced or the threshold is raised.
+                      The initial owners of the contracts that this agency trusts. Agents refuse contracts that were deployed with a
+                      lower threshold or with any other owner. It defaults to `signers` and `threshold`, so set it before you replace
+                      an initial signer or raise the threshold.
                     nullable: true
                     properties:
                       accounts:
-                        description: The signers' accounts at the deployment.
+                        description: The signers' accounts with which the contracts were deployed.
                         items:
                           maxLength: 42
                           minLength: 42
@@ -96,7 +101,7 @@ spec:
                         minItems: 2
                         type: array
                       threshold:
-                        description: The threshold at the deployment.
+                        description: The signature threshold with which the contracts were deployed.
                         format: int32
                         maximum: 32.0
                         minimum: 2.0
@@ -106,7 +111,7 @@ spec:
                     - threshold
                     type: object
                   home:
-                    description: On the group, likewise.
+                    description: The bridge's address on the group, as a quoted string of `0x` and 40 hex digits.
                     maxLength: 42
                     minLength: 42
                     pattern: ^0x[0-9a-fA-F]{40}$
@@ -116,7 +121,7 @@ spec:
                 - home
                 type: object
               foreign:
-                description: The chain on which the token is locked.
+                description: The other chain of the bridge, on which the original token is locked.
                 properties:
                   chainId:
                     description: >-
@@ -137,20 +142,22 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   finality:
-                    description: >-
-                      When a block counts as final. Defaults to the tag `finalized`; a group's blocks
-                      are final at once.
+                    description: |-
+                      The rule by which a block of the foreign chain counts as final. Defaults to the tag `finalized`. The blocks of a
+                      group are final immediately.
                     nullable: true
                     properties:
                       depth:
-                        description: Once this many blocks have followed it.
+                        description: Treats a block as final once this many blocks have followed it.
                         format: int32
                         maximum: 100000.0
                         minimum: 0.0
                         nullable: true
                         type: integer
                       tag:
-                        description: A block tag of Ethereum's JSON-RPC API.
+                        description: >-
+                          The JSON-RPC block tag, `finalized` or `safe`, up to which blocks count as
+                          final.
                         enum:
                         - finalized
                         - safe
@@ -161,9 +168,9 @@ spec:
                     - message: exactly one of tag and depth must be given
                       rule: has(self.tag) != has(self.depth)
                   group:
-                    description: >-
-                      The name of another Group in this namespace, in which every local signer has a
-                      node.
+                    description: |-
+                      The name of another Group in this namespace that serves as the foreign chain. Every local signer must have a
+                      node in it. Mutually exclusive with `endpointsSecretName`.
                     maxLength: 40
                     minLength: 1
                     nullable: true
@@ -182,27 +189,33 @@ spec:
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               limits:
-                description: Limits of the amounts. Without them, any amount passes.
+                description: |-
+                  Limits on transferred amounts, each in the token's smallest unit as a quoted decimal number. If unset, any
+                  amount is accepted.
                 nullable: true
                 properties:
                   daily:
-                    description: The most that may begin, and be delivered, in a day in each direction.
+                    description: |-
+                      The largest total amount that may be sent, and that may be delivered, per day in each direction, in the token's
+                      smallest unit.
                     maxLength: 38
                     minLength: 1
                     nullable: true
                     pattern: ^[1-9][0-9]{0,37}$
                     type: string
                   maximum:
-                    description: The largest deposit or withdrawal. At most `daily`, to which it defaults.
+                    description: >-
+                      The largest deposit or withdrawal, in the token's smallest unit. It defaults to
+                      `daily` and must not exceed it.
                     maxLength: 38
                     minLength: 1
                     nullable: true
                     pattern: ^[1-9][0-9]{0,37}$
                     type: string
                   minimum:
-                    description: >-
-                      The smallest deposit or withdrawal, so that dust does not use up the agents'
-                      gas.
+                    description: |-
+                      The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the
+                      agents' gas.
                     maxLength: 38
                     minLength: 1
                     nullable: true
@@ -210,14 +223,14 @@ spec:
                     type: string
                 type: object
               paused:
-                description: >-
-                  Asks that both sides refuse new transfers. It takes effect when `threshold`
-                  signers declare it.
+                description: |-
+                  Pauses the bridge, so that both chains refuse new transfers. It takes effect when `threshold` signers have set
+                  it.
                 type: boolean
               reconciled:
                 description: |-
-                  After a recovery or restore of the group, agents stop until their agencies have compared both sides. To declare that done, raise
-                  this to the number that the condition `Ready` names. Defaults to 0.
+                  Confirms that you have compared both chains after a recovery or restore of the group. The agents stop after such
+                  an event; to resume them, raise this field to the number given in the `Ready` condition. Defaults to 0.
                 format: int64
                 maximum: 1000000.0
                 minimum: 0.0
@@ -225,15 +238,15 @@ spec:
                 type: integer
               signers:
                 description: |-
-                  The agencies that sign transfers and together own the contracts. A change takes effect when `threshold` of the present ones
-                  declare the same.
+                  The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent. A change takes
+                  effect when `threshold` of the current signers declare it in their manifests.
                 items:
-                  description: An agency that signs.
+                  description: An agency that signs the bridge's transfers.
                   properties:
                     account:
                       description: |-
-                        The account of its agent, from `status.signers` of that agency's own Bridge. Needed for an external agency; for a local one, it
-                        must be that of its key.
+                        The account of the agency's bridge agent, from `status.signers` of that agency's own Bridge. Required for an
+                        external agency. If set for a local agency, it must match the agent's key.
                       maxLength: 42
                       minLength: 42
                       nullable: true
@@ -246,7 +259,9 @@ spec:
                       pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     endpointsSecretName:
-                      description: "For a local agency: a Secret that replaces `foreign.endpointsSecretName`, so that the agents do not all believe one provider."
+                      description: |-
+                        The name of a Secret that overrides `foreign.endpointsSecretName` for this local agency, so that the agents do
+                        not all trust the same provider.
                       maxLength: 253
                       minLength: 1
                       nullable: true
@@ -262,18 +277,20 @@ spec:
                 - agency
                 x-kubernetes-list-type: map
               threshold:
-                description: >-
-                  The signatures that a transfer or a change needs. At least 2, so that no agency
-                  decides alone.
+                description: |-
+                  The number of signatures that a transfer or a configuration change needs. At least 2, so that no agency decides
+                  alone.
                 format: int32
                 maximum: 32.0
                 minimum: 2.0
                 type: integer
               token:
-                description: The ERC-20 token.
+                description: The original ERC-20 token on the foreign chain.
                 properties:
                   address:
-                    description: "Its address on the foreign chain: `0x` and 40 hex digits, in quotation marks."
+                    description: >-
+                      The address of the token contract on the foreign chain, as a quoted string of
+                      `0x` and 40 hex digits.
                     maxLength: 42
                     minLength: 42
                     pattern: ^0x[0-9a-fA-F]{40}$
@@ -296,13 +313,15 @@ spec:
             - message: "spec.group, spec.token and the foreign chain are immutable while spec.contracts is set: the contracts were deployed for them"
               rule: "!has(self.contracts) || !has(oldSelf.contracts) || (self.group == oldSelf.group && self.token == oldSelf.token && has(self.foreign.group) == has(oldSelf.foreign.group) && (!has(self.foreign.group) || self.foreign.group == oldSelf.foreign.group) && (!has(self.foreign.chainId) || !has(oldSelf.foreign.chainId) || self.foreign.chainId == oldSelf.foreign.chainId))"
           status:
-            description: "The observed state of a bridge. Heights, sums and transfers change too often for it: `althing bridge status` shows them."
+            description: |-
+              The observed state of a bridge. Block heights, balances and transfers change too often to be listed here; `althing
+              bridge status` shows them.
             nullable: true
             properties:
               conditions:
-                description: >-
-                  The condition types are Ready, Reconciling, Stalled, InSync; Disturbed while an
-                  agent works and reports a fault of others.
+                description: |-
+                  The conditions of the bridge. Their types are Ready, Reconciling, Stalled and InSync. Disturbed is present while
+                  an agent is working but reports a fault outside itself.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -354,19 +373,21 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The generation this status was computed from.
+                description: The `metadata.generation` from which the operator computed this status.
                 format: int64
                 nullable: true
                 type: integer
               signers:
-                description: >-
-                  The signers whose accounts are known, and the local ones that were removed from
-                  the spec and not yet from the contracts.
+                description: |-
+                  The signers whose accounts are known, including local signers that were removed from the spec but not yet from
+                  the contracts.
                 items:
                   description: One signer and, for a local agency, the state of its agent.
                   properties:
                     account:
-                      description: The account with which its agent signs, and pays for gas on both chains.
+                      description: >-
+                        The account with which the agency's agent signs transfers and pays for gas on
+                        both chains.
                       maxLength: 42
                       type: string
                     agency:
@@ -374,12 +395,12 @@ spec:
                       maxLength: 40
                       type: string
                     message:
-                      description: The obstacle of its agent, and what to do.
+                      description: A description of the agent's problem and how to fix it.
                       maxLength: 2048
                       nullable: true
                       type: string
                     reason:
-                      description: "For a local agency: `Done` while its agent works, else a reason as in conditions."
+                      description: "The state of a local agency's agent: `Done` while it works, otherwise a condition reason that names the problem."
                       maxLength: 63
                       nullable: true
                       type: string

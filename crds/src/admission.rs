@@ -1,8 +1,10 @@
-//! Admission policies, by which the API server refuses more than the schemas do: the deletion of what a live group needs, of what cannot be made
-//! again (private keys, ledgers, records of genesis), and of what takes all of it along: definitions and namespaces.
+//! ValidatingAdmissionPolicies that protect against accidental deletion. They cover the manifests that a running group
+//! needs, objects that cannot be recreated (private keys, ledgers and genesis records), and the CRDs and namespaces
+//! whose deletion would cascade to those objects.
 //!
-//! Prune, a wrong folder or a wrong namespace deletes a manifest as easily as a person does. There are no finalizers, so the API
-//! server asks before, by ValidatingAdmissionPolicies, one a kind, so that each is checked against its kind's own schema.
+//! GitOps pruning, or applying the wrong folder, deletes a manifest as easily as a person does. The operator uses no
+//! finalizers, so the API server must refuse the request itself. There is one policy for each kind, so that its
+//! expressions are type-checked against that kind's schema.
 
 use std::collections::BTreeMap;
 
@@ -25,19 +27,19 @@ const SYSTEM_USERS: [&str; 3] = [
 
 /// A kind that is protected from deletion, and the message of the refusal.
 struct DeletionGuard {
-    /// Of policy and binding, before the group.
+    /// The name of the policy and of its binding, without the suffix `.althing.dev`.
     name: &'static str,
     api_group: &'static str,
     api_version: &'static str,
     plural: &'static str,
     scope: &'static str,
-    /// Whether only objects with the label [`KEEP_LABEL`] are meant.
+    /// Whether the policy applies only to objects with the label [`KEEP_LABEL`].
     is_labelled: bool,
-    /// CEL: whether `oldObject` is needed, as by taking part in a live group.
+    /// A CEL expression that is true if `oldObject` is still needed, for example because it belongs to a running group.
     is_live: &'static str,
     /// The fallback for when `message_expression` cannot be evaluated.
     message: &'static str,
-    /// CEL: the message, in one line.
+    /// A CEL expression that builds the one-line message of the refusal.
     message_expression: &'static str,
 }
 
@@ -87,7 +89,8 @@ const BRIDGES: DeletionGuard = DeletionGuard {
         + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-/// For updates. Without it, removing the field would stop the agents, and lift [`BRIDGES`] and the rules of a deployed Bridge.
+/// Refuses an update that removes `spec.contracts` from a Bridge. Removing the field would stop the agents, and would
+/// disable both [`BRIDGES`] and the immutability rules of a deployed Bridge.
 const CONTRACTS: DeletionGuard = DeletionGuard {
     name: "deployed-contracts",
     is_live: "has(oldObject.spec.contracts) && !has(object.spec.contracts)",
@@ -133,7 +136,7 @@ const LEDGERS: DeletionGuard = DeletionGuard {
     plural: "persistentvolumeclaims",
     scope: "Namespaced",
     is_labelled: true,
-    // One without a volume holds nothing, and is made again when its class was wrong.
+    // A pending claim has no data, and must be deletable so that a wrong storage class can be corrected.
     is_live: "!has(oldObject.metadata.deletionTimestamp) \
         && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')",
     message: "the claim holds a node's ledger and vote log; annotate it althing.dev/allow-delete=true",
@@ -171,7 +174,7 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-/// The policies, each with the binding that puts it in force, in the order in which they are to be applied.
+/// Returns the deletion policies, each with its binding, in the order in which they must be applied.
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
     [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES, BRIDGES]
         .iter()
@@ -179,7 +182,7 @@ pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBi
         .collect()
 }
 
-/// The policy that keeps `spec.contracts` in a Bridge, and its binding.
+/// Returns the policy that prevents the removal of a Bridge's `spec.contracts`, and its binding.
 pub fn contracts_policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding) {
     (policy(&CONTRACTS, "UPDATE", "object"), binding(CONTRACTS.full_name()))
 }
@@ -205,13 +208,13 @@ pub(crate) fn metadata(name: String) -> ObjectMeta {
     }
 }
 
-/// A policy that matches these requests and fails closed, without its validations.
+/// Returns a policy spec that matches `rule` and `objects` and fails closed. The caller adds the validations.
 pub(crate) fn base_spec(rule: NamedRuleWithOperations, objects: LabelSelector) -> ValidatingAdmissionPolicySpec {
     ValidatingAdmissionPolicySpec {
         failure_policy: Some("Fail".to_owned()),
         match_constraints: Some(MatchResources {
-            // Explicit, as the API server defaults them: this part is one value to it, and a second applier (Helm after kubectl)
-            // would be told that they differ.
+            // Spell out the API server's defaults. It treats the match constraints as one atomic value, so a second
+            // field manager (Helm after kubectl) would otherwise get a conflict.
             match_policy: Some("Equivalent".to_owned()),
             namespace_selector: Some(LabelSelector::default()),
             object_selector: Some(objects),
@@ -222,7 +225,8 @@ pub(crate) fn base_spec(rule: NamedRuleWithOperations, objects: LabelSelector) -
     }
 }
 
-/// `annotated` is the CEL variable whose annotation permits the operation.
+/// Builds the policy that refuses `operation` on the objects that `guard` protects. `annotated` names the CEL variable
+/// (`object` or `oldObject`) whose allow-delete annotation overrides the refusal.
 fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> ValidatingAdmissionPolicy {
     // Anybody who may edit a manifest can give it an owner that is gone, so the garbage collector is not exempt there.
     let exempt = if guard.api_group == GROUP {
@@ -282,7 +286,7 @@ fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> Validating
     }
 }
 
-/// The binding that puts the policy of this name in force.
+/// Returns the binding that enforces the policy called `name`.
 pub(crate) fn binding(name: String) -> ValidatingAdmissionPolicyBinding {
     ValidatingAdmissionPolicyBinding {
         metadata: metadata(name.clone()),

@@ -1,4 +1,4 @@
-//! One example of every kind, as `examples/*.yaml` shows it.
+//! Example objects of every kind, from which `examples/*.yaml` is generated.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::v1alpha1::{
     NodeLog, NodeP2p, NodeSpec, NodeStorage, Predeploy, Registrar, StateType, StorageEngine,
 };
 
-/// A consortium whose chain key the operator makes.
+/// Returns an example Consortium whose chain key the operator generates.
 pub fn consortium() -> Consortium {
     let registrar = Registrar {
         managed: Some(ManagedRegistrar {
@@ -35,7 +35,7 @@ pub fn consortium() -> Consortium {
     Consortium::new("trade", spec)
 }
 
-/// A local agency.
+/// Returns an example Agency whose keys are in this namespace.
 pub fn agency() -> Agency {
     let spec = AgencySpec {
         consortium: "trade".into(),
@@ -49,6 +49,7 @@ pub fn agency() -> Agency {
     Agency::new("agency-a", spec)
 }
 
+/// Returns an example Agency that another organisation manages.
 pub fn external_agency() -> Agency {
     let external = ExternalAgency {
         certificate: Some(CERTIFICATE.to_owned()),
@@ -71,7 +72,7 @@ pub fn external_agency() -> Agency {
     Agency::new("agency-b", spec)
 }
 
-/// A local node.
+/// Returns an example Node that runs in this namespace.
 pub fn node() -> Node {
     let spec = NodeSpec {
         storage: Some(NodeStorage {
@@ -92,6 +93,7 @@ pub fn node() -> Node {
     Node::new("node-0", spec)
 }
 
+/// Returns an example Node that another organisation runs.
 pub fn external_node() -> Node {
     let external = ExternalNode {
         node_id: Some("6b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c2964fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5".into()),
@@ -108,6 +110,7 @@ pub fn external_node() -> Node {
     )
 }
 
+/// Returns an example Group with four sealers and a committee of two agencies.
 pub fn group() -> Group {
     let seat = |agency: &str| GenesisSeat {
         agency: agency.into(),
@@ -158,7 +161,7 @@ pub fn group() -> Group {
     Group::new("group-1", spec)
 }
 
-/// A bridge whose contracts are not deployed yet.
+/// Returns an example Bridge whose contracts are not deployed yet.
 pub fn bridge() -> Bridge {
     let signer = |agency: &str, account: Option<&str>| BridgeSigner {
         agency: agency.into(),

@@ -1,5 +1,5 @@
-//! Admission policies for fields that need more than the right to write their object (ADR 0041). RBAC has no fields, so each policy asks
-//! the authorizer for a second right.
+//! Admission policies for sensitive fields, which a user may not change merely because they may write the object (ADR
+//! 0041). RBAC cannot restrict single fields, so each policy checks that the user has a second permission.
 
 use k8s_openapi::api::admissionregistration::v1::{
     NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
@@ -13,9 +13,9 @@ use crate::{GROUP, VERSION};
 struct FieldGuard {
     name: &'static str,
     plurals: &'static [&'static str],
-    /// Below `spec`.
+    /// The paths of the protected fields, relative to `spec`.
     fields: &'static [&'static str],
-    /// API group, resource and verb.
+    /// The RBAC permission needed to change the fields, as API group, resource and verb.
     right: [&'static str; 3],
     reason: &'static str,
 }
@@ -31,7 +31,8 @@ const GUARDS: [FieldGuard; 4] = [
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },
-    // `consortium` is required, so that it guards creation: an Agency that is made again without `approval` votes by manifest.
+    // Every Agency has `consortium`, so listing it also guards creation. Otherwise a user could recreate an Agency
+    // without `approval: Manual`, and it would vote automatically.
     FieldGuard {
         name: "governed-agencies",
         plurals: &["agencies"],
@@ -57,7 +58,7 @@ const GUARDS: [FieldGuard; 4] = [
     },
 ];
 
-/// The policies, each with its binding.
+/// Returns the policies that protect sensitive fields, each with its binding.
 pub(crate) fn policies() -> impl Iterator<Item = (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
     GUARDS.iter().map(|guard| {
         let name = format!("{}.{GROUP}", guard.name);

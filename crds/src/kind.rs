@@ -1,4 +1,4 @@
-//! The table of kinds, and what the API server calls them.
+//! The list of custom resource kinds, with their names in the Kubernetes API.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -35,21 +35,21 @@ macro_rules! kind {
             /// Every kind.
             pub const ALL: &[Self] = &[$(Self::$kind,)*];
 
-            /// As manifests write it.
+            /// Returns the name used in a manifest's `kind` field.
             pub const fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$kind => stringify!($kind),)*
                 }
             }
 
-            /// The name of its resource, such as `ledgernodes`.
+            /// Returns the plural resource name, such as `ledgernodes`.
             pub fn plural(self) -> Cow<'static, str> {
                 match self {
                     $(Self::$kind => v1alpha1::$kind::plural(&()),)*
                 }
             }
 
-            /// Its names, schema and rules.
+            /// Returns the CustomResourceDefinition of this kind.
             pub fn definition(self) -> CustomResourceDefinition {
                 match self {
                     $(Self::$kind => v1alpha1::$kind::crd(),)*
@@ -67,12 +67,12 @@ macro_rules! kind {
 kinds!(kind);
 
 impl Kind {
-    /// The kind that manifests write so.
+    /// Parses the value of a manifest's `kind` field. Returns `None` for an unknown kind.
     pub fn named(text: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|kind| kind.as_str() == text)
     }
 
-    /// All kinds, for a sentence.
+    /// Returns the names of all kinds, separated by commas, for use in messages.
     pub fn list() -> String {
         let names: Vec<_> = Self::ALL.iter().map(|kind| kind.as_str()).collect();
         names.join(", ")

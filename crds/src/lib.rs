@@ -1,4 +1,4 @@
-//! The one vocabulary: the kinds of `althing.dev/v1alpha1`, their schemas and their rules.
+//! The custom resources of `althing.dev/v1alpha1`, with their schemas and validation rules.
 //!
 //! ```text
 //! Consortium ◀── Agency ◀── Node
@@ -10,8 +10,14 @@
 //! these types ──crdgen──▶ manifests/*.yaml (CustomResourceDefinitions, then admission policies), examples/*.yaml, docs/reference/manifests.md
 //! ```
 //!
-//! Invariant: no client, no IO, no clock. Every constraint that a schema can express (bounds, patterns, CEL rules) is declared here, so
-//! that the API server and the local manifest reader refuse the same input for the same reasons.
+//! - `v1alpha1` has the resource types. Their doc comments become the descriptions that `kubectl explain` shows.
+//! - `kind` lists the kinds.
+//! - `admission`, `field_rights` and `readable_lists` build the admission policies, and `user_roles` the ClusterRoles.
+//! - `generated` renders all generated files, including those of `examples` and `reference`.
+//!
+//! The library has no Kubernetes client, does no I/O and reads no clock. Every constraint that a schema can express
+//! (bounds, patterns, CEL rules) is declared here, so that the API server and the local manifest reader refuse the same
+//! input for the same reasons.
 
 // kube-derive writes `::kube::core` and `::kube::KubeSchema`. The crate `kube` would bring its client along, which `althing up` does not need.
 extern crate self as kube;
@@ -45,17 +51,19 @@ pub const NAME_BYTES_MAX: usize = 40;
 /// The largest chain id: `chainId · 32768 + groupId` stays below 2^53 for every group, as `althing_types` demands too.
 pub const CHAIN_ID_MAX: u64 = (1 << 38) - 2;
 
-/// `true` on irreplaceable objects: the API server refuses their deletion until a person allows it.
+/// The label that is set to `true` on irreplaceable objects. The API server refuses to delete such an object unless it
+/// has the allow-delete annotation.
 pub const KEEP_LABEL: &str = "althing.dev/keep";
 
 /// The annotation that allows the deletion of a live or irreplaceable object.
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
-/// `true` on a Group: it needs no archive node, so its status forgets that it has had one.
+/// The annotation that, set to `true`, declares that a Group needs no archive node. It resets `status.hadArchiveNode`.
 pub const NO_ARCHIVE_ANNOTATION: &str = "althing.dev/no-archive";
-/// On a Consortium: its keys exist, so that an empty namespace waits for their restore instead of making new ones.
+/// The annotation that declares that a Consortium's keys exist in a backup. In an empty namespace, the operator then
+/// waits for them to be restored instead of generating new keys.
 pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";
 
-/// The definitions of all kinds, in the order a reader meets them.
+/// Returns the CustomResourceDefinitions of all kinds, in the order of `Kind::ALL`.
 pub fn definitions() -> Vec<CustomResourceDefinition> {
     Kind::ALL.iter().map(|kind| kind.definition()).collect()
 }

@@ -1,6 +1,7 @@
-//! Admission policies that keep the operator's lists readable (ADR 0052).
+//! Admission policies that refuse objects which would make the operator's list requests fail (ADR 0052).
 //!
-//! The API server stores values from protobuf that it cannot encode as JSON, and then fails every list that contains the object.
+//! The API server accepts some values over protobuf that it cannot encode as JSON, and then fails every list request
+//! whose result contains the object.
 
 use k8s_openapi::api::admissionregistration::v1::{
     NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
@@ -11,16 +12,19 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use crate::GROUP;
 use crate::admission::{base_spec, binding, metadata};
 
-/// The `managedFields` of a template can hold any bytes.
+/// A CEL rule that refuses `managedFields` in the templates of a StatefulSet, because they can hold bytes that are not
+/// JSON.
 const STATEFUL_SET: &str = "!object.spec.template.?metadata.?managedFields.hasValue() \
     && object.spec.?volumeClaimTemplates.orValue([]).all(claim, !claim.?metadata.?managedFields.hasValue()) \
     && object.spec.template.?spec.?volumes.orValue([]).all(volume, !volume.?ephemeral.?volumeClaimTemplate.?metadata.?managedFields.hasValue())";
 
-/// A port can be neither a number nor a name. Reading it then fails, which refuses the object.
+/// A CEL rule that reads every port of a NetworkPolicy. Protobuf allows a port that is neither a number nor a name; the
+/// evaluation then fails, which refuses the object.
 const NETWORK_POLICY: &str = "[dyn(object.?spec.?ingress.orValue([])), dyn(object.?spec.?egress.orValue([]))].all(rules, rules.all(rule, \
     rule.?ports.orValue([]).all(it, !has(it.port) || string(it.port) != '')))";
 
-/// The policies, each with its binding. They apply only to the objects that the operator watches.
+/// Returns the policies for StatefulSets and NetworkPolicies, each with its binding. They apply only to the objects
+/// that the operator watches.
 pub(crate) fn policies() -> [(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding); 2] {
     [
         policy(

@@ -47,7 +47,8 @@ pub(crate) fn page() -> String {
     lines.join("\n")
 }
 
-/// Adds the objects in a schema. A large one that several fields share, such as a condition, gets a single table.
+/// Appends a section for each object in `schema`, recursively. A large object that several fields share, such as a
+/// condition, gets a single section.
 fn collect<'a>(title: String, schema: &'a Value, sections: &mut Vec<Section<'a>>) {
     if let Some(items) = schema.get("items") {
         collect(format!("{title}[]"), items, sections);
@@ -64,7 +65,7 @@ fn collect<'a>(title: String, schema: &'a Value, sections: &mut Vec<Section<'a>>
     }
 }
 
-/// The section of this path, or else one with the same fields.
+/// Returns the section with this title, or else a section whose object has the same fields and rules as `schema`.
 fn find<'a>(title: &str, schema: &Value, sections: &'a [Section<'a>]) -> Option<&'a Section<'a>> {
     let keys = ["properties", "required", "x-kubernetes-validations"];
     let is_equal = |section: &&Section<'_>| keys.iter().all(|key| section.schema[key] == schema[key]);
@@ -175,7 +176,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// A text on one line, as a table needs it.
+/// Returns a JSON string with its whitespace collapsed to one line, so that it fits into a Markdown table cell.
 fn prose(value: &Value) -> String {
     text(value).split_whitespace().collect::<Vec<_>>().join(" ")
 }

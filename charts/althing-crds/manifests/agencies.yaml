@@ -61,8 +61,8 @@ spec:
             properties:
               approval:
                 description: |-
-                  The changes that the agency's operator votes for. With `Manifest`, the default, these are all that the agency's manifests declare. With
-                  `Manual`, they are only those that a person has approved by id.
+                  Selects the governance changes for which the operator casts the agency's vote. With `Manifest`, the default, it
+                  votes for every change that the manifests declare. With `Manual`, a person must also approve each change by its id.
                 enum:
                 - Manifest
                 - Manual
@@ -70,8 +70,9 @@ spec:
                 type: string
               certificate:
                 description: |-
-                  The agency certificate in PEM, as the registrar issued it for `status.certificateSigningRequest`. Only for a local agency of a
-                  consortium whose chain key is elsewhere.
+                  The agency's CA certificate in PEM, which the registrar (the holder of the consortium's root key) issued for
+                  `status.certificateSigningRequest`. Set it only for an agency that is managed in this namespace while the
+                  registrar is elsewhere.
                 maxLength: 16384
                 minLength: 64
                 nullable: true
@@ -83,25 +84,27 @@ spec:
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               external:
-                description: Marks the agency as managed outside this namespace, and holds its public data.
+                description: |-
+                  The public data of an agency that is managed outside this namespace, usually imported from that agency's bundle.
+                  If this field is set, the operator generates no keys for the agency.
                 nullable: true
                 properties:
                   attestation:
-                    description: >-
-                      The agency's signature over this data. Required with `certificate`; a signing
+                    description: |-
+                      The signature with which the agency vouches for the data in `external`. Required with `certificate`; a signing
                       request is confirmed by its fingerprint instead.
                     nullable: true
                     properties:
                       sequence:
-                        description: >-
-                          Increases with every change that the agency signs. A number below the last
-                          accepted one is refused.
+                        description: |-
+                          The version of the signed data, which increases with every change. A number below the last accepted one is
+                          refused.
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 1.0
                         type: integer
                       signature:
-                        description: r and s of the agency key's signature, 128 hex digits.
+                        description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                         maxLength: 128
                         minLength: 128
                         pattern: ^[0-9a-f]{128}$
@@ -130,18 +133,18 @@ spec:
                       description: The genesis of one group as an agency computed it.
                       properties:
                         attestation:
-                          description: The agency's signature over name, hash and checkpoint.
+                          description: The agency's signature over the group's name, the hash and the checkpoint.
                           properties:
                             sequence:
-                              description: >-
-                                Increases with every change that the agency signs. A number below the last
-                                accepted one is refused.
+                              description: |-
+                                The version of the signed data, which increases with every change. A number below the last accepted one is
+                                refused.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
                               type: integer
                             signature:
-                              description: r and s of the agency key's signature, 128 hex digits.
+                              description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                               maxLength: 128
                               minLength: 128
                               pattern: ^[0-9a-f]{128}$
@@ -151,9 +154,9 @@ spec:
                           - signature
                           type: object
                         checkpoint:
-                          description: >-
-                            A block that the agency's nodes have, in the JSON format of
-                            `group.N.checkpoint`. A new member takes its first checkpoint from it.
+                          description: |-
+                            A block that the agency's nodes have, in the JSON format of the file `group.N.checkpoint`. A new member derives
+                            its first trusted checkpoint from such blocks, and accepts only a ledger that contains that checkpoint.
                           maxLength: 49152
                           minLength: 2
                           nullable: true
@@ -171,7 +174,7 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         hash:
-                          description: The hash of the canonical document, `0x` and 64 hex digits.
+                          description: The hash of the canonical genesis document, as `0x` and 64 hex digits.
                           maxLength: 66
                           minLength: 66
                           pattern: ^0x[0-9a-f]{64}$
@@ -187,16 +190,18 @@ spec:
                     - group
                     x-kubernetes-list-type: map
                   governanceAccount:
-                    description: The agency's account on the chain, `0x` and 40 hex digits.
+                    description: >-
+                      The account with which the agency votes on the chain, as `0x` and 40 hex
+                      digits. Immutable once accepted.
                     maxLength: 42
                     minLength: 42
                     nullable: true
                     pattern: ^0x[0-9a-fA-F]{40}$
                     type: string
                   requests:
-                    description: >-
-                      The agency's signed requests to groups in which it has no seat. A seat votes
-                      for a request only if its own manifest declares it.
+                    description: |-
+                      The agency's signed requests for node roles or a committee seat, in groups where it cannot vote itself. A
+                      committee member votes for a request only if its own Group manifest declares the same change.
                     items:
                       description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
                       properties:
@@ -204,15 +209,15 @@ spec:
                           description: The agency's signature over these requests.
                           properties:
                             sequence:
-                              description: >-
-                                Increases with every change that the agency signs. A number below the last
-                                accepted one is refused.
+                              description: |-
+                                The version of the signed data, which increases with every change. A number below the last accepted one is
+                                refused.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
                               type: integer
                             signature:
-                              description: r and s of the agency key's signature, 128 hex digits.
+                              description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                               maxLength: 128
                               minLength: 128
                               pattern: ^[0-9a-f]{128}$
@@ -235,13 +240,17 @@ spec:
                             description: The role a node should have.
                             properties:
                               change:
-                                description: "The sequence number of this change: one more than the chain's count of changes to this node."
+                                description: |-
+                                  The number of this change: the count of changes that the chain has applied to this node, plus one. The first
+                                  change has the number 1.
                                 format: int64
                                 maximum: 9007199254740991.0
                                 minimum: 1.0
                                 type: integer
                               force:
-                                description: Skips the liveness checks. Always requires a person's approval.
+                                description: >-
+                                  Skips the liveness checks that protect the group's quorum. A forced change
+                                  always requires a person's approval.
                                 type: boolean
                               node:
                                 description: The name of the Node in this namespace.
@@ -250,7 +259,9 @@ spec:
                                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                               role:
-                                description: The desired role of the node in the group.
+                                description: |-
+                                  The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
+                                  ledger, and a `Free` node is not a member of the group.
                                 enum:
                                 - Sealer
                                 - Observer
@@ -271,7 +282,9 @@ spec:
                           nullable: true
                           properties:
                             change:
-                              description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
+                              description: |-
+                                The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+                                change has the number 1.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -296,9 +309,9 @@ spec:
                     - group
                     x-kubernetes-list-type: map
                   trust:
-                    description: >-
-                      The chain certificates that all of the agency's nodes trust and present. Used
-                      during a rollover of the chain certificate.
+                    description: |-
+                      Digests of the certificates that all of the agency's nodes trust and present. A rollover of the chain (root)
+                      certificate uses them to decide when it can proceed.
                     nullable: true
                     properties:
                       certificates:
@@ -326,20 +339,22 @@ spec:
                 - message: certificate or certificateSigningRequest must be given
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
               image:
-                description: >-
-                  The container image of the agency's nodes that name none; overrides the
-                  Consortium's. Ignored by `althing up`.
+                description: |-
+                  The default container image of the agency's nodes. It overrides the Consortium's image, and a Node can override
+                  it. Ignored by `althing up`.
                 maxLength: 512
                 minLength: 1
                 nullable: true
                 type: string
               suspend:
-                description: Suspends all nodes of the agency, as `spec.suspend` of each would.
+                description: >-
+                  Stops all nodes of the agency and keeps their keys and data, as if each Node
+                  had `spec.suspend` set.
                 type: boolean
               template:
                 description: |-
-                  Metadata and scheduling of the objects created for the agency and its nodes; overrides the Consortium's. A change restarts nodes one
-                  at a time. Ignored by `althing up`.
+                  Metadata and scheduling settings of the objects created for the agency and its nodes. They override the
+                  Consortium's template. A change causes a rolling restart. Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
@@ -349,33 +364,33 @@ spec:
                     maxProperties: 32
                     type: object
                   egress:
-                    description: >-
-                      If set, even to `{}`, pods may reach only DNS, their peers, their stores and
-                      what `allow` lists. A change restarts no node.
+                    description: |-
+                      Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
+                      their external databases and the destinations in `allow`. A change restarts no node.
                     nullable: true
                     properties:
                       allow:
-                        description: Further destinations.
+                        description: Additional destinations to which pods may connect.
                         items:
-                          description: A destination. At least one field is required.
+                          description: A destination to which pods may connect. At least one field is required.
                           properties:
                             namespace:
-                              description: >-
-                                A namespace, for all of its pods. With neither this nor `network`, the port is
-                                open to every address.
+                              description: |-
+                                A namespace, all of whose pods may be reached. If neither this field nor `network` is set, `port` is allowed at
+                                any address.
                               maxLength: 63
                               minLength: 1
                               nullable: true
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               type: string
                             network:
-                              description: A network, such as `192.0.2.0/24` or `2001:db8::/32`.
+                              description: The destination's CIDR range, such as `192.0.2.0/24` or `2001:db8::/32`.
                               maxLength: 43
                               minLength: 4
                               nullable: true
                               type: string
                             port:
-                              description: A TCP port. If unset, all ports and protocols.
+                              description: The destination's TCP port. If unset, all ports and protocols are allowed.
                               format: int32
                               maximum: 65535.0
                               minimum: 1.0
@@ -385,9 +400,9 @@ spec:
                         maxItems: 16
                         type: array
                       networks:
-                        description: >-
-                          The networks in which peers and stores outside the cluster are, such as
-                          `192.0.2.0/24`. If empty, their ports are open to every address.
+                        description: |-
+                          The CIDR ranges of the peers and databases outside the cluster, such as `192.0.2.0/24`. If empty, pods may
+                          connect to their ports at any address.
                         items:
                           maxLength: 43
                           minLength: 4
@@ -421,7 +436,7 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels that the machine of a pod must have.
+                    description: "The node selector of the pods: labels that a Kubernetes node must have to run them."
                     maxProperties: 32
                     type: object
                   priorityClassName:
@@ -432,7 +447,10 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
                   sealersApart:
-                    description: How far apart the sealers of a group stand.
+                    description: |-
+                      The anti-affinity between the pods of a group's sealers (validators). `Preferred`, the default, spreads them over
+                      Kubernetes nodes and zones where possible. `Machines` requires different Kubernetes nodes, and `Zones` different
+                      zones; a pod that cannot be scheduled that way stays pending.
                     enum:
                     - Preferred
                     - Machines
@@ -440,12 +458,12 @@ spec:
                     nullable: true
                     type: string
                   tolerations:
-                    description: Taints of machines that pods tolerate.
+                    description: The tolerations of the pods, as in a pod spec.
                     items:
                       description: A pod toleration, with limits on its values.
                       properties:
                         effect:
-                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
+                          description: "The taint effect to tolerate: `NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
                           maxLength: 16
                           nullable: true
                           pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
@@ -459,7 +477,9 @@ spec:
                           nullable: true
                           type: string
                         operator:
-                          description: "`Equal` (the default) or `Exists`, which takes no value."
+                          description: |-
+                            How the taint is matched: `Equal` (the default) compares its value, and `Exists` matches any value and requires
+                            `value` to be unset.
                           maxLength: 6
                           nullable: true
                           pattern: ^(Equal|Exists)$
@@ -507,15 +527,15 @@ spec:
                 nullable: true
                 properties:
                   sequence:
-                    description: >-
-                      Increases with every change that the agency signs. A number below the last
-                      accepted one is refused.
+                    description: |-
+                      The version of the signed data, which increases with every change. A number below the last accepted one is
+                      refused.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
                     type: integer
                   signature:
-                    description: r and s of the agency key's signature, 128 hex digits.
+                    description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                     maxLength: 128
                     minLength: 128
                     pattern: ^[0-9a-f]{128}$
@@ -525,7 +545,9 @@ spec:
                 - signature
                 type: object
               bundle:
-                description: "The number of the agency's newest gossiped bundle: the one that was signed here, or for an external agency received from peers."
+                description: |-
+                  The sequence number of the agency's newest bundle, the signed public data that nodes gossip to each other. For a
+                  local agency this is the newest bundle signed here; for an external agency, the newest received from peers.
                 format: int64
                 nullable: true
                 type: integer
@@ -542,23 +564,23 @@ spec:
                 nullable: true
                 type: string
               certificateSigningRequest:
-                description: >-
-                  The certificate signing request for the registrar, in PEM, when the chain key
-                  is elsewhere.
+                description: |-
+                  The certificate signing request in PEM, to be sent to the registrar if the consortium's root key is held
+                  elsewhere.
                 maxLength: 16384
                 nullable: true
                 type: string
               clientAuthority:
                 description: |-
-                  For a local agency in the SM edition: the certificate of its client authority in PEM. Clients verify the agency's nodes against it,
-                  and it issues the sdk and admin certificates.
+                  The PEM certificate of the agency's separate P-256 CA for clients. Clients verify the agency's nodes against it,
+                  and it issues the sdk and admin certificates. Set only for a local agency with `SM` cryptography.
                 maxLength: 16384
                 nullable: true
                 type: string
               conditions:
                 description: >-
-                  The condition types are Ready, Reconciling, Stalled, CertificatesValid,
-                  Suspended.
+                  The conditions of the agency. Their types are Ready, Reconciling, Stalled,
+                  CertificatesValid and Suspended.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -617,7 +639,7 @@ spec:
                 nullable: true
                 type: string
               governanceAccount:
-                description: The agency's account on the chain.
+                description: The account with which the agency votes on the chain.
                 maxLength: 42
                 nullable: true
                 type: string
@@ -626,17 +648,19 @@ spec:
                   format: int64
                   type: integer
                 description: |-
-                  For an external agency: the highest accepted attestation sequence of each of its Nodes. An entry outlives its Node, so that an older
-                  bundle stays refused.
+                  For an external agency, the highest attestation sequence number accepted for each of its Nodes. An entry is kept
+                  after its Node is deleted, so that older data cannot be replayed.
                 maxProperties: 256
                 type: object
               observedGeneration:
-                description: The generation this status was computed from.
+                description: The `metadata.generation` from which the operator computed this status.
                 format: int64
                 nullable: true
                 type: integer
               requests:
-                description: "For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.requests`."
+                description: |-
+                  An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`
+                  is `Peers`, they replace `spec.external.requests`.
                 items:
                   description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
                   properties:
@@ -644,15 +668,15 @@ spec:
                       description: The agency's signature over these requests.
                       properties:
                         sequence:
-                          description: >-
-                            Increases with every change that the agency signs. A number below the last
-                            accepted one is refused.
+                          description: |-
+                            The version of the signed data, which increases with every change. A number below the last accepted one is
+                            refused.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
                           type: integer
                         signature:
-                          description: r and s of the agency key's signature, 128 hex digits.
+                          description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                           maxLength: 128
                           minLength: 128
                           pattern: ^[0-9a-f]{128}$
@@ -675,13 +699,17 @@ spec:
                         description: The role a node should have.
                         properties:
                           change:
-                            description: "The sequence number of this change: one more than the chain's count of changes to this node."
+                            description: |-
+                              The number of this change: the count of changes that the chain has applied to this node, plus one. The first
+                              change has the number 1.
                             format: int64
                             maximum: 9007199254740991.0
                             minimum: 1.0
                             type: integer
                           force:
-                            description: Skips the liveness checks. Always requires a person's approval.
+                            description: >-
+                              Skips the liveness checks that protect the group's quorum. A forced change
+                              always requires a person's approval.
                             type: boolean
                           node:
                             description: The name of the Node in this namespace.
@@ -690,7 +718,9 @@ spec:
                             pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                             type: string
                           role:
-                            description: The desired role of the node in the group.
+                            description: |-
+                              The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
+                              ledger, and a `Free` node is not a member of the group.
                             enum:
                             - Sealer
                             - Observer
@@ -711,7 +741,9 @@ spec:
                       nullable: true
                       properties:
                         change:
-                          description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
+                          description: |-
+                            The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+                            change has the number 1.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
@@ -733,9 +765,9 @@ spec:
                 maxItems: 64
                 type: array
               source:
-                description: >-
-                  The origin of the facts that are in force. Of a manifest and a bundle from
-                  peers, the one with the higher number counts.
+                description: |-
+                  The origin of the public data in use: `Manifest` for this object's spec, or `Peers` for a bundle that arrived by
+                  gossip between nodes. The data with the higher sequence number is used.
                 enum:
                 - Manifest
                 - Peers

@@ -70,32 +70,35 @@ spec:
               cryptography:
                 default: Standard
                 description: |-
-                  The cryptographic edition. Immutable. With SM, clients still use standard TLS: each agency issues a second set of P-256 certificates
-                  from its client authority.
+                  The set of cryptographic algorithms: `Standard` (P-256, secp256k1, Keccak-256) or `SM` (the Chinese standards
+                  SM2, SM3 and SM4). With `SM`, clients still use standard TLS, for which each agency has a separate P-256 CA.
+                  Immutable.
                 enum:
                 - Standard
                 - SM
                 type: string
               image:
-                description: >-
-                  The container image of the local nodes for which neither Node nor Agency names
-                  one. Ignored by `althing up`.
+                description: |-
+                  The default container image of the nodes in this namespace. An Agency or a Node can override it. Ignored by
+                  `althing up`.
                 maxLength: 512
                 minLength: 1
                 nullable: true
                 type: string
               registrar:
-                description: >-
-                  The signer of agency certificates. Set only in the namespace that holds the
-                  chain key.
+                description: |-
+                  The consortium's root CA, which signs the certificates of agencies. Set it only in the namespace that holds the
+                  chain key (the root CA's private key).
                 nullable: true
                 properties:
                   admit:
-                    description: The external agencies whose certificate signing requests are signed.
+                    description: >-
+                      The external agencies whose certificate signing requests the registrar approves
+                      and signs.
                     items:
                       description: >-
-                        One agency whose request is signed, confirmed by fingerprint over another
-                        channel.
+                        The approval of one agency's certificate signing request. Confirm its
+                        fingerprint with the agency out of band.
                       properties:
                         agency:
                           description: The name of the Agency in this namespace.
@@ -119,15 +122,18 @@ spec:
                     - agency
                     x-kubernetes-list-type: map
                   managed:
-                    description: Have the operator generate the chain key.
+                    description: >-
+                      Makes the operator generate the chain key and its root certificate. Mutually
+                      exclusive with `secretName`.
                     nullable: true
                     properties:
                       keys:
                         default:
                         - 1
                         description: |-
-                          The numbers of the trusted chain keys, ascending; initially `[1]`. `[1, 2]` generates a second key, which signs once every node
-                          trusts it. `[2]` ends trust in the first key once no node presents a certificate under it. Keys are never deleted.
+                          The numbers of the trusted chain keys, in ascending order; initially `[1]`. To rotate the key, first set `[1,
+                          2]`: the operator generates a second key and signs with it once every node trusts it. Then set `[2]`: the first
+                          key is distrusted once no node presents a certificate issued under it. Keys are never deleted.
                         items:
                           format: int64
                           maximum: 999.0
@@ -149,8 +155,9 @@ spec:
                     type: object
                   secretName:
                     description: |-
-                      A Secret in this namespace with `tls.key` and `tls.crt` from an external certificate authority. A new pair in it, or another name,
-                      rolls the chain certificate over. An encrypted key has its passphrase in the entry `passphrase`.
+                      The name of a Secret in this namespace with your own chain key and certificate, as `tls.key` and `tls.crt`.
+                      Replacing the pair, or naming another Secret, starts a rollover of the chain certificate. If the key is
+                      encrypted, the Secret must also hold `passphrase`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -204,9 +211,9 @@ spec:
                     maxItems: 1024
                     type: array
                   signature:
-                    description: >-
-                      r and s of the chain key's signature over the list, 128 hex digits. Omit it in
-                      the registrar's namespace, where the operator signs.
+                    description: |-
+                      The chain key's signature over the list: its values r and s, as 128 hex digits. Omit it in the registrar's
+                      namespace, where the operator signs the list.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -216,14 +223,14 @@ spec:
                 - sequence
                 type: object
               suspend:
-                description: >-
-                  Suspends all nodes of the consortium in this namespace, as `spec.suspend` of
-                  each would.
+                description: |-
+                  Stops all nodes of the consortium in this namespace and keeps their keys and data, as if each Node had
+                  `spec.suspend` set.
                 type: boolean
               template:
                 description: |-
-                  Metadata and scheduling of the objects created for the consortium and its agencies, groups and nodes. A change restarts nodes one at
-                  a time. Ignored by `althing up`.
+                  Metadata and scheduling settings of the objects created for the consortium and its agencies, groups and nodes. A
+                  change causes a rolling restart. Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
@@ -233,33 +240,33 @@ spec:
                     maxProperties: 32
                     type: object
                   egress:
-                    description: >-
-                      If set, even to `{}`, pods may reach only DNS, their peers, their stores and
-                      what `allow` lists. A change restarts no node.
+                    description: |-
+                      Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
+                      their external databases and the destinations in `allow`. A change restarts no node.
                     nullable: true
                     properties:
                       allow:
-                        description: Further destinations.
+                        description: Additional destinations to which pods may connect.
                         items:
-                          description: A destination. At least one field is required.
+                          description: A destination to which pods may connect. At least one field is required.
                           properties:
                             namespace:
-                              description: >-
-                                A namespace, for all of its pods. With neither this nor `network`, the port is
-                                open to every address.
+                              description: |-
+                                A namespace, all of whose pods may be reached. If neither this field nor `network` is set, `port` is allowed at
+                                any address.
                               maxLength: 63
                               minLength: 1
                               nullable: true
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               type: string
                             network:
-                              description: A network, such as `192.0.2.0/24` or `2001:db8::/32`.
+                              description: The destination's CIDR range, such as `192.0.2.0/24` or `2001:db8::/32`.
                               maxLength: 43
                               minLength: 4
                               nullable: true
                               type: string
                             port:
-                              description: A TCP port. If unset, all ports and protocols.
+                              description: The destination's TCP port. If unset, all ports and protocols are allowed.
                               format: int32
                               maximum: 65535.0
                               minimum: 1.0
@@ -269,9 +276,9 @@ spec:
                         maxItems: 16
                         type: array
                       networks:
-                        description: >-
-                          The networks in which peers and stores outside the cluster are, such as
-                          `192.0.2.0/24`. If empty, their ports are open to every address.
+                        description: |-
+                          The CIDR ranges of the peers and databases outside the cluster, such as `192.0.2.0/24`. If empty, pods may
+                          connect to their ports at any address.
                         items:
                           maxLength: 43
                           minLength: 4
@@ -305,7 +312,7 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels that the machine of a pod must have.
+                    description: "The node selector of the pods: labels that a Kubernetes node must have to run them."
                     maxProperties: 32
                     type: object
                   priorityClassName:
@@ -316,7 +323,10 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
                   sealersApart:
-                    description: How far apart the sealers of a group stand.
+                    description: |-
+                      The anti-affinity between the pods of a group's sealers (validators). `Preferred`, the default, spreads them over
+                      Kubernetes nodes and zones where possible. `Machines` requires different Kubernetes nodes, and `Zones` different
+                      zones; a pod that cannot be scheduled that way stays pending.
                     enum:
                     - Preferred
                     - Machines
@@ -324,12 +334,12 @@ spec:
                     nullable: true
                     type: string
                   tolerations:
-                    description: Taints of machines that pods tolerate.
+                    description: The tolerations of the pods, as in a pod spec.
                     items:
                       description: A pod toleration, with limits on its values.
                       properties:
                         effect:
-                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
+                          description: "The taint effect to tolerate: `NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
                           maxLength: 16
                           nullable: true
                           pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
@@ -343,7 +353,9 @@ spec:
                           nullable: true
                           type: string
                         operator:
-                          description: "`Equal` (the default) or `Exists`, which takes no value."
+                          description: |-
+                            How the taint is matched: `Equal` (the default) compares its value, and `Exists` matches any value and requires
+                            `value` to be unset.
                           maxLength: 6
                           nullable: true
                           pattern: ^(Equal|Exists)$
@@ -367,9 +379,9 @@ spec:
                     type: array
                 type: object
               trust:
-                description: >-
-                  The chain certificates this namespace trusts. A managed registrar's own
-                  certificate is trusted without being listed.
+                description: |-
+                  The chain certificates (root CA certificates) that this namespace trusts. A managed registrar's own certificate
+                  is trusted without being listed.
                 nullable: true
                 properties:
                   certificates:
@@ -384,9 +396,9 @@ spec:
                     maxItems: 8
                     type: array
                   issuing:
-                    description: >-
-                      SHA-256 fingerprint (DER) of the current issuing certificate, 64 hex digits.
-                      Required when there are several.
+                    description: |-
+                      The SHA-256 fingerprint (DER) of the chain certificate that currently issues agency certificates, as 64 hex
+                      digits. Required if several certificates are trusted.
                     maxLength: 64
                     minLength: 64
                     nullable: true
@@ -394,8 +406,8 @@ spec:
                     type: string
                   waivers:
                     description: |-
-                      Agencies that a rollover does not wait for, each until a deadline. Use it when an agency's nodes do not report or do not adopt the
-                      new certificate.
+                      The agencies that a rollover of the chain certificate does not wait for, each until a deadline. Add one if its
+                      nodes do not report or do not adopt the new certificate.
                     items:
                       description: >-
                         An agency that a rollover of the chain certificate does not wait for. Its nodes
@@ -446,7 +458,9 @@ spec:
             nullable: true
             properties:
               certificate:
-                description: The current issuing chain certificate in PEM.
+                description: >-
+                  The chain certificate (root CA certificate) that currently issues agency
+                  certificates, in PEM.
                 maxLength: 8192
                 nullable: true
                 type: string
@@ -456,9 +470,9 @@ spec:
                 nullable: true
                 type: string
               conditions:
-                description: >-
-                  The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-                  RenewalNeeded, Suspended.
+                description: |-
+                  The conditions of the consortium. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
+                  RenewalNeeded and Suspended.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -515,7 +529,7 @@ spec:
                 nullable: true
                 type: string
               observedGeneration:
-                description: The generation this status was computed from.
+                description: The `metadata.generation` from which the operator computed this status.
                 format: int64
                 nullable: true
                 type: integer
@@ -561,9 +575,9 @@ spec:
                     maxItems: 1024
                     type: array
                   signature:
-                    description: >-
-                      r and s of the chain key's signature over the list, 128 hex digits. Omit it in
-                      the registrar's namespace, where the operator signs.
+                    description: |-
+                      The chain key's signature over the list: its values r and s, as 128 hex digits. Omit it in the registrar's
+                      namespace, where the operator signs the list.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -582,9 +596,9 @@ spec:
                 maxItems: 16
                 type: array
               unknownAgencies:
-                description: >-
-                  Agencies without a manifest here whose bundles have come from peers. Nothing of
-                  them is in force.
+                description: |-
+                  The agencies whose bundles arrived by gossip but that have no Agency manifest in this namespace. Their data is
+                  not used.
                 items:
                   maxLength: 40
                   type: string

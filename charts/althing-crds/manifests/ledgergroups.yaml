@@ -64,12 +64,15 @@ spec:
             properties:
               agreed:
                 description: |-
-                  The on-chain state that this namespace votes for. Every entry is explicit and numbered; a missing entry never causes a vote, a
-                  withdrawal or a removal.
+                  The desired on-chain configuration: node roles, committee seats, system settings and permissions. The agencies
+                  of this namespace vote for each entry, which takes effect once the committee has passed it. Omitting an entry
+                  never casts or withdraws a vote, and removes nothing.
                 nullable: true
                 properties:
                   committee:
-                    description: Weights of committee seats.
+                    description: >-
+                      The desired voting weights of agencies on the committee. Use an entry to add,
+                      change or remove a seat.
                     items:
                       description: The weight an agency's vote should have.
                       properties:
@@ -80,7 +83,9 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         change:
-                          description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
+                          description: |-
+                            The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+                            change has the number 1.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
@@ -102,18 +107,24 @@ spec:
                     - agency
                     x-kubernetes-list-type: map
                   members:
-                    description: Roles of nodes.
+                    description: >-
+                      The desired roles of nodes. Use an entry to add a node to the group, change its
+                      role or remove it.
                     items:
                       description: The role a node should have.
                       properties:
                         change:
-                          description: "The sequence number of this change: one more than the chain's count of changes to this node."
+                          description: |-
+                            The number of this change: the count of changes that the chain has applied to this node, plus one. The first
+                            change has the number 1.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
                           type: integer
                         force:
-                          description: Skips the liveness checks. Always requires a person's approval.
+                          description: >-
+                            Skips the liveness checks that protect the group's quorum. A forced change
+                            always requires a person's approval.
                           type: boolean
                         node:
                           description: The name of the Node in this namespace.
@@ -122,7 +133,9 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         role:
-                          description: The desired role of the node in the group.
+                          description: |-
+                            The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
+                            ledger, and a `Free` node is not a member of the group.
                           enum:
                           - Sealer
                           - Observer
@@ -139,14 +152,14 @@ spec:
                     - node
                     x-kubernetes-list-type: map
                   permissions:
-                    description: The permissions to read, send and deploy.
+                    description: "The desired access control: who may read, send transactions and deploy contracts."
                     items:
                       description: The entries that a permission should have.
                       properties:
                         allow:
-                          description: >-
-                            All of its entries, written as in `genesis.permissions`. They replace the
-                            earlier ones; the lists of remaining administrators stay.
+                          description: |-
+                            The complete list of those who get the permission, in the format of `spec.genesis.permissions`. It replaces the
+                            previous list. Administrators that stay on it keep their own lists of accounts.
                           items:
                             maxLength: 141
                             pattern: >-
@@ -155,13 +168,15 @@ spec:
                           maxItems: 128
                           type: array
                         change:
-                          description: "The sequence number of this change: one more than the chain's count of changes to the same permission."
+                          description: |-
+                            The number of this change: the count of changes that the chain has applied to this permission, plus one. The
+                            first change has the number 1.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
                           type: integer
                         permission:
-                          description: One of the three that a group has.
+                          description: "The permission to change: `read` (query the group), `send` (send transactions) or `deploy` (create contracts)."
                           enum:
                           - read
                           - send
@@ -178,12 +193,14 @@ spec:
                     - permission
                     x-kubernetes-list-type: map
                   systemConfig:
-                    description: System configuration.
+                    description: The desired values of the group's on-chain settings, such as `tx_count_limit`.
                     items:
                       description: The value a system-configuration key should have.
                       properties:
                         change:
-                          description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
+                          description: |-
+                            The number of this change: the count of changes that the chain has applied to this key, plus one. The first
+                            change has the number 1.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
@@ -229,20 +246,24 @@ spec:
                       description: An account or contract that exists from block 0 on.
                       properties:
                         address:
-                          description: "`0x` and 40 hex digits, in quotation marks."
+                          description: The address of the account, as a quoted string of `0x` and 40 hex digits.
                           maxLength: 42
                           minLength: 42
                           pattern: ^0x[0-9a-fA-F]{40}$
                           type: string
                         balance:
-                          description: Wei, in decimal or as `0x` and hex digits, in quotation marks. Defaults to 0.
+                          description: >-
+                            The initial balance in wei, as a quoted string of decimal digits, or of `0x`
+                            and hex digits. Defaults to 0.
                           maxLength: 78
                           minLength: 1
                           nullable: true
                           pattern: ^([0-9]+|0x[0-9a-fA-F]{1,64})$
                           type: string
                         code:
-                          description: The runtime code, as `0x` and hex digits. No constructor runs.
+                          description: >-
+                            The runtime bytecode of a contract, as `0x` and hex digits. No constructor is
+                            run.
                           maxLength: 196608
                           nullable: true
                           pattern: ^0x([0-9a-fA-F]{2})*$
@@ -279,13 +300,13 @@ spec:
                     minimum: 65536.0
                     type: integer
                   committee:
-                    description: >-
-                      The committee that votes on changes. Without one, any account may propose
-                      changes, as in FISCO.
+                    description: |-
+                      The initial committee: the agencies that vote on changes to the group. Without a committee, any account may
+                      propose changes, as in FISCO BCOS.
                     nullable: true
                     properties:
                       seats:
-                        description: The agencies that vote.
+                        description: The agencies on the committee, each with its voting weight.
                         items:
                           description: The committee seat of one agency.
                           properties:
@@ -331,9 +352,9 @@ spec:
                     description: The consensus protocol and its parameters.
                     properties:
                       heartbeat:
-                        description: >-
-                          The idle time after which an empty block is sealed, such as `10s`. If unset,
-                          blocks are sealed only on demand. Not for Aura.
+                        description: |-
+                          The idle time after which an empty block is produced, such as `10s`. If unset, blocks are produced only when
+                          there are transactions. Not allowed with Aura.
                         maxLength: 16
                         minLength: 2
                         nullable: true
@@ -347,9 +368,9 @@ spec:
                         minimum: 1.0
                         type: integer
                       stepDuration:
-                        description: >-
-                          The time between two blocks of Aura, such as `2s`; from 100 ms to 10 s.
-                          Required for Aura, and only for it.
+                        description: |-
+                          The time between two blocks with Aura, such as `2s`; from 100 ms to 10 s. Required with Aura, and not allowed
+                          otherwise.
                         maxLength: 16
                         minLength: 2
                         nullable: true
@@ -357,16 +378,19 @@ spec:
                         type: string
                       timeout:
                         default: 3s
-                        description: The timeout of the first round, such as `3s`; from 100 ms to 60 s.
+                        description: >-
+                          The timeout of the first consensus round for a block, such as `3s`; from 100 ms
+                          to 60 s.
                         maxLength: 16
                         minLength: 2
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
                       type:
                         default: PBFT
-                        description: >-
-                          The consensus protocol, which determines how many sealers may fail, and whether
-                          they may lie.
+                        description: |-
+                          The consensus protocol. `PBFT` tolerates failed or malicious sealers (validators) as long as they are fewer than
+                          a third. `Aura` has the same tolerance and produces blocks at a fixed interval. `Raft` tolerates the crash of
+                          any minority, but no malicious sealer.
                         enum:
                         - PBFT
                         - Raft
@@ -389,16 +413,18 @@ spec:
                     type: integer
                   evmHash:
                     default: Keccak256
-                    description: The hash function that the EVM uses.
+                    description: |-
+                      The hash function of the EVM: `Keccak256`, which Ethereum contracts expect, or `SM3`, which requires `SM`
+                      cryptography.
                     enum:
                     - Keccak256
                     - SM3
                     type: string
                   gasLimit:
                     default: 300000000
-                    description: >-
-                      The maximum gas that a transaction may ask for. Votes and proofs of life may
-                      need 10,000,000.
+                    description: |-
+                      The highest gas limit that a transaction may have. Governance votes and liveness attestations may need
+                      10,000,000.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 10000000.0
@@ -413,20 +439,21 @@ spec:
                     pattern: ^0x[0-9a-f]{64}$
                     type: string
                   millisecondTimestamps:
-                    description: >-
-                      Makes `block.timestamp` milliseconds, as contracts written for FISCO expect.
-                      Headers and Ethereum's JSON-RPC API keep seconds.
+                    description: |-
+                      Makes `block.timestamp` count milliseconds, as contracts written for FISCO BCOS expect. Block headers and the
+                      Ethereum JSON-RPC API still use seconds.
                     type: boolean
                   permissions:
-                    description: >-
-                      The clients that may read and the accounts that may send and deploy, until
-                      `agreed.permissions` changes them. Needs a committee.
+                    description: |-
+                      The initial access control: which clients may read, and which accounts may send transactions and deploy
+                      contracts. A permission that you do not set is granted to everyone, and an empty list grants it to nobody.
+                      Requires a committee. Use `spec.agreed.permissions` for later changes.
                     nullable: true
                     properties:
                       deploy:
-                        description: >-
-                          The accounts that may create contracts, written as for `send`; and as
-                          `factory/0x…` the contracts that may do so for any sender.
+                        description: |-
+                          The accounts that may deploy contracts, in the same format as `send`. If unset, everyone may. An entry
+                          `factory/0x…` names a contract that may create contracts for any sender.
                         items:
                           maxLength: 141
                           pattern: >-
@@ -436,7 +463,9 @@ spec:
                         nullable: true
                         type: array
                       read:
-                        description: "The clients that nodes answer: `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. A node's administrators always may read."
+                        description: |-
+                          The clients that may query the group, each as `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. If unset,
+                          everyone may. A node's administrators may always read.
                         items:
                           maxLength: 141
                           pattern: >-
@@ -447,8 +476,9 @@ spec:
                         type: array
                       send:
                         description: |-
-                          The accounts that may send transactions: `account/0x…`, `administrator/0x…`, `agency/NAME` or `everybody`. An administrator, or an
-                          agency's governance account, keeps a list of further accounts on the chain. Seats always may vote.
+                          The accounts that may send transactions, each as `account/0x…`, `administrator/0x…`, `agency/NAME` or
+                          `everybody`. If unset, everyone may. An administrator, or an agency's governance account, can allow further
+                          accounts in its own list on the chain. Committee members may always vote.
                         items:
                           maxLength: 141
                           pattern: >-
@@ -459,7 +489,9 @@ spec:
                         type: array
                     type: object
                   predeploys:
-                    description: Contracts that exist from block 0 on.
+                    description: |-
+                      The standard contracts to install in block 0 at their usual addresses: Multicall3, the deterministic CREATE2
+                      deployer, or the ERC-1820 registry.
                     items:
                       description: Contracts a genesis may put into block 0.
                       enum:
@@ -477,15 +509,17 @@ spec:
                     type: boolean
                   protocolVersion:
                     description: |-
-                      The version of the EVM rules, gas prices and system contracts. Defaults to 1. A later one must be supported by the image of every
-                      member. The key `protocol_version` of `spec.agreed.systemConfig` raises it afterwards.
+                      The initial version of the EVM rules, gas prices and system contracts. Defaults to 1. The image of every member
+                      must support it. To raise it later, use the key `protocol_version` in `spec.agreed.systemConfig`.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   sealers:
-                    description: The initial sealers, as names of Nodes in this namespace; at least one.
+                    description: >-
+                      The initial sealers (validators), as names of Nodes in this namespace. At least
+                      one is required.
                     items:
                       maxLength: 40
                       minLength: 1
@@ -496,9 +530,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   snapshotInterval:
-                    description: >-
-                      The blocks between two snapshots of the state, from which new nodes join.
-                      Defaults to 10000. Every node reads its whole state for each.
+                    description: |-
+                      The number of blocks between two state snapshots. New nodes join by downloading a snapshot. Every node reads its
+                      whole state to take one. Defaults to 10000.
                     format: int64
                     maximum: 1000000.0
                     minimum: 10.0
@@ -526,26 +560,31 @@ spec:
                 minimum: 1.0
                 type: integer
               local:
-                description: Settings of this namespace only; not exported in bundles.
+                description: |-
+                  Settings that apply only to the nodes of this namespace. They need no vote and are not shared with other
+                  agencies.
                 nullable: true
                 properties:
                   checkpoint:
                     description: |-
-                      The contents of a `group.N.checkpoint` file that you trust. It replaces the checkpoint of every local node, even a newer one. Remove
-                      the field when the nodes are in sync, so that the operator refreshes their checkpoints again.
+                      A trusted block that every node's ledger must contain, given as the contents of a `group.N.checkpoint` file. It
+                      replaces the checkpoint of every node in this namespace, even a newer one. Remove the field once the nodes are
+                      in sync, so that the operator refreshes their checkpoints again.
                     maxLength: 65536
                     minLength: 2
                     nullable: true
                     type: string
                   pauseUntil:
-                    description: >-
-                      Until this time, local nodes may be restarted even if the group produces no
-                      blocks during the restart.
+                    description: |-
+                      The end of a maintenance window. Until this time, the operator may restart nodes of this namespace even if the
+                      group then loses its quorum and produces no blocks during the restart.
                     format: date-time
                     nullable: true
                     type: string
                   service:
-                    description: "One address for clients of JSON-RPC and of the channel: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`."
+                    description: |-
+                      Creates the Service `GROUP-rpc`, which gives JSON-RPC clients and FISCO BCOS SDKs a single address for the nodes
+                      that serve the group. Ignored by `althing up`.
                     nullable: true
                     properties:
                       clientNamespaces:
@@ -570,8 +609,8 @@ spec:
                         type: array
                       dnsNames:
                         description: >-
-                          Further names or IPv4 addresses of the Service, for the certificates of the
-                          nodes.
+                          Additional DNS names or IPv4 addresses of the Service, which are added to the
+                          nodes' certificates.
                         items:
                           maxLength: 253
                           minLength: 1
@@ -593,7 +632,9 @@ spec:
                   settings:
                     additionalProperties:
                       type: string
-                    description: "Settings of `group.N.ini` for every local node, as `section.key: value`, such as `tx_pool.limit: \"150000\"`."
+                    description: |-
+                      Settings for the group's configuration file (`group.N.ini`) on every node of this namespace, as `section.key:
+                      value`, such as `tx_pool.limit: "150000"`.
                     maxProperties: 64
                     type: object
                 type: object
@@ -632,15 +673,15 @@ spec:
                       description: The agency's signature over the genesis hash and the checkpoint.
                       properties:
                         sequence:
-                          description: >-
-                            Increases with every change that the agency signs. A number below the last
-                            accepted one is refused.
+                          description: |-
+                            The version of the signed data, which increases with every change. A number below the last accepted one is
+                            refused.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
                           type: integer
                         signature:
-                          description: r and s of the agency key's signature, 128 hex digits.
+                          description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                           maxLength: 128
                           minLength: 128
                           pattern: ^[0-9a-f]{128}$
@@ -719,8 +760,9 @@ spec:
                 x-kubernetes-list-type: map
               conditions:
                 description: |-
-                  The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork;
-                  WellKnownKey if an account of the genesis has a published key, Suspended.
+                  The conditions of the group. Their types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync and Suspended.
+                  VotedOut is present while `votedOut` is not empty, Forked during a fork, and WellKnownKey if the private key of
+                  a genesis account is publicly known.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -782,39 +824,47 @@ spec:
                 nullable: true
                 type: string
               hadArchiveNode:
-                description: Whether the group has had an archive node.
+                description: |-
+                  Whether the group has ever had an archive node, which keeps all historical states. The annotation
+                  `althing.dev/no-archive: "true"` resets it.
                 type: boolean
               observedGeneration:
-                description: The generation this status was computed from.
+                description: The `metadata.generation` from which the operator computed this status.
                 format: int64
                 nullable: true
                 type: integer
               observers:
-                description: The nodeIDs of the observers.
+                description: >-
+                  The nodeIDs (public keys) of the observers, which replicate the ledger without
+                  voting on blocks.
                 items:
                   type: string
                 maxItems: 256
                 type: array
               permissions:
-                description: >-
-                  The permissions in force. Absent in a group that never had any, where everybody
-                  may read, send and deploy.
+                description: |-
+                  The current permissions on the chain. Absent if the group never had any, in which case everyone may read, send
+                  transactions and deploy contracts.
                 items:
                   description: The entries that a permission has on the chain.
                   properties:
                     allow:
-                      description: Its entries, without the accounts on the lists of administrators.
+                      description: >-
+                        The holders of the permission, not including the accounts that administrators
+                        have added to their own lists.
                       items:
                         maxLength: 141
                         type: string
                       maxItems: 128
                       type: array
                     change:
-                      description: The number of its last change; 0 for the genesis.
+                      description: >-
+                        The number of the last change to this permission, or 0 if it is unchanged since
+                        the genesis.
                       format: int64
                       type: integer
                     permission:
-                      description: One of the three that a group has.
+                      description: "The name of the permission: `read` (query the group), `send` (send transactions) or `deploy` (create contracts)."
                       enum:
                       - read
                       - send
@@ -831,9 +881,9 @@ spec:
                 - permission
                 x-kubernetes-list-type: map
               requests:
-                description: >-
-                  Requests of this namespace's agencies that have no seat, in the form that other
-                  namespaces import into the external Agency.
+                description: |-
+                  The signed requests for node roles or a committee seat by this namespace's agencies that cannot vote themselves.
+                  Other namespaces import them into `spec.external.requests` of the Agency.
                 items:
                   description: The requests that one agency of this namespace makes to a group.
                   properties:
@@ -848,15 +898,15 @@ spec:
                           description: The agency's signature over these requests.
                           properties:
                             sequence:
-                              description: >-
-                                Increases with every change that the agency signs. A number below the last
-                                accepted one is refused.
+                              description: |-
+                                The version of the signed data, which increases with every change. A number below the last accepted one is
+                                refused.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
                               type: integer
                             signature:
-                              description: r and s of the agency key's signature, 128 hex digits.
+                              description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                               maxLength: 128
                               minLength: 128
                               pattern: ^[0-9a-f]{128}$
@@ -879,13 +929,17 @@ spec:
                             description: The role a node should have.
                             properties:
                               change:
-                                description: "The sequence number of this change: one more than the chain's count of changes to this node."
+                                description: |-
+                                  The number of this change: the count of changes that the chain has applied to this node, plus one. The first
+                                  change has the number 1.
                                 format: int64
                                 maximum: 9007199254740991.0
                                 minimum: 1.0
                                 type: integer
                               force:
-                                description: Skips the liveness checks. Always requires a person's approval.
+                                description: >-
+                                  Skips the liveness checks that protect the group's quorum. A forced change
+                                  always requires a person's approval.
                                 type: boolean
                               node:
                                 description: The name of the Node in this namespace.
@@ -894,7 +948,9 @@ spec:
                                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                               role:
-                                description: The desired role of the node in the group.
+                                description: |-
+                                  The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
+                                  ledger, and a `Free` node is not a member of the group.
                                 enum:
                                 - Sealer
                                 - Observer
@@ -915,7 +971,9 @@ spec:
                           nullable: true
                           properties:
                             change:
-                              description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
+                              description: |-
+                                The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+                                change has the number 1.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -944,7 +1002,9 @@ spec:
                 - agency
                 x-kubernetes-list-type: map
               sealers:
-                description: The nodeIDs of the sealers.
+                description: >-
+                  The nodeIDs (public keys) of the sealers, the validators that propose and vote
+                  on blocks.
                 items:
                   type: string
                 maxItems: 256

@@ -46,7 +46,7 @@ spec:
       name: Expires
       priority: 1
       type: string
-    - description: Whether the ledgers are in a store or on their way
+    - description: The phase of the migration to or from an external database
       jsonPath: .status.store.phase
       name: Store
       priority: 1
@@ -85,9 +85,9 @@ spec:
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               backup:
-                description: >-
-                  Encrypted backups of the node's ledgers. A node that starts without a ledger
-                  restores it from there. Not for a node with a store.
+                description: |-
+                  Enables periodic encrypted backups of the node's ledgers. A node that starts without a ledger restores it from
+                  the backups. Not available for a node with an external database.
                 nullable: true
                 properties:
                   endpoint:
@@ -104,17 +104,17 @@ spec:
                     nullable: true
                     type: string
                   fullEvery:
-                    description: >-
-                      The time between two full backups. The others hold only the new blocks.
-                      Defaults to `7d`.
+                    description: |-
+                      The time between two full backups. The backups in between are incremental and hold only new blocks. Defaults to
+                      `7d`.
                     maxLength: 32
                     minLength: 2
                     nullable: true
                     type: string
                   keep:
                     description: >-
-                      The number of full backups that are kept, each with the backups after it.
-                      Defaults to 2.
+                      The number of full backups to keep, each with its incremental backups. Defaults
+                      to 2.
                     format: int32
                     maximum: 1000.0
                     minimum: 1.0
@@ -129,8 +129,8 @@ spec:
                     type: string
                   restoreFrom:
                     description: |-
-                      The nodeID of another node, or its first 16 digits. A node with neither a ledger nor backups of its own restores that node's backups
-                      from the same target. Both nodes need the same `encryption-key`.
+                      Another node whose backups this node restores if it has neither a ledger nor backups of its own. Give that
+                      node's nodeID, or its first 16 digits. Both nodes must use the same target and `encryption-key`.
                     maxLength: 128
                     minLength: 16
                     nullable: true
@@ -138,14 +138,17 @@ spec:
                     type: string
                   secretName:
                     description: |-
-                      The Secret with the key `encryption-key`, 32 or more random characters. For S3 it also has `access-key-id`, `secret-access-key` and,
-                      for a private authority, `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, with the name of the Node or its Agency.
+                      The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups. For S3
+                      the Secret also holds `access-key-id`, `secret-access-key` and, for a private CA, `ca.crt`. On Kubernetes it
+                      needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   target:
-                    description: "`s3://BUCKET/PREFIX`, or for `althing up` the absolute path of a folder. Nodes may share a target."
+                    description: |-
+                      The destination of the backups: `s3://BUCKET/PREFIX`, or with `althing up` the absolute path of a folder.
+                      Several nodes may share a target.
                     maxLength: 512
                     minLength: 2
                     pattern: ^(s3://[a-z0-9][-a-z0-9.]*)?(/[-A-Za-z0-9_.]+)*/?$
@@ -155,9 +158,9 @@ spec:
                 - target
                 type: object
               channel:
-                description: >-
-                  The port of the channel, which FISCO's SDKs connect to. It always uses TLS and
-                  requires a client certificate.
+                description: |-
+                  The listener for the channel protocol, which the SDKs of FISCO BCOS use. It always uses TLS and requires a
+                  client certificate.
                 nullable: true
                 properties:
                   port:
@@ -181,15 +184,16 @@ spec:
                 type: string
               encryption:
                 description: |-
-                  Encrypts the ledgers and vote logs on the node's disk. Set it before the first start: a ledger is not converted, and its group halts
-                  on the node until the field is as before or the ledger is removed.
+                  Encrypts the ledgers and consensus vote logs on the node's disk. Set it before the first start. An existing
+                  ledger is not converted: its group halts on this node until you revert the field or remove the ledger.
                 nullable: true
                 properties:
                   secretName:
                     description: |-
-                      The Secret with the wrapping key: either `key`, 64 hex digits, and during a rotation `previous`; or `vault`, the URL of a transit
-                      key, with `token` and optionally `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the
-                      Node or of its Agency. `althing up` reads it from the manifests.
+                      The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
+                      rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
+                      Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
+                      `althing up` reads it from the manifests.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -198,7 +202,9 @@ spec:
                 - secretName
                 type: object
               external:
-                description: Marks the node as managed outside this namespace, and holds its public data.
+                description: |-
+                  The public data of a node that runs outside this namespace, usually imported from its agency's bundle. If this
+                  field is set, the operator creates no keys and no pod for the node.
                 nullable: true
                 properties:
                   address:
@@ -209,19 +215,19 @@ spec:
                     pattern: ^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$
                     type: string
                   attestation:
-                    description: The agency's signature over this data.
+                    description: The signature with which the agency vouches for the node's public data.
                     nullable: true
                     properties:
                       sequence:
-                        description: >-
-                          Increases with every change that the agency signs. A number below the last
-                          accepted one is refused.
+                        description: |-
+                          The version of the signed data, which increases with every change. A number below the last accepted one is
+                          refused.
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 1.0
                         type: integer
                       signature:
-                        description: r and s of the agency key's signature, 128 hex digits.
+                        description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                         maxLength: 128
                         minLength: 128
                         pattern: ^[0-9a-f]{128}$
@@ -246,8 +252,8 @@ spec:
                 type: object
               image:
                 description: |-
-                  The container image. Defaults to the Agency's, else the Consortium's, else the one that the node ran last, else the operator's own
-                  version. Ignored by `althing up`.
+                  The container image of the node. If unset, the first of these applies: the Agency's image, the Consortium's
+                  image, the image that the node last ran, the node image of the operator's version. Ignored by `althing up`.
                 maxLength: 512
                 minLength: 1
                 nullable: true
@@ -314,9 +320,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   deny:
-                    description: >-
-                      The nodeIDs of peers that are refused. A sealer of one of this node's groups is
-                      let in all the same, until a vote has removed it.
+                    description: |-
+                      The nodeIDs (public keys) of peers whose connections are refused. A sealer (validator) of one of this node's
+                      groups is still accepted until a vote has removed it.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -507,13 +513,15 @@ spec:
                 additionalProperties:
                   type: string
                 description: |-
-                  Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`,
-                  `p2p.max_nodes_limit`, `flow_control.*` and `network_security.check_cert_issuer`. A change of any but the last restarts the node in
-                  its turn.
+                  Settings for the node's `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The
+                  allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit`, `flow_control.*` and
+                  `network_security.check_cert_issuer`. Changing any but the last causes a rolling restart.
                 maxProperties: 64
                 type: object
               storage:
-                description: "The place of the node's ledgers: a volume, or a database server."
+                description: >-
+                  Where the node keeps its ledgers (on a volume or in an external database), and
+                  how much history it keeps.
                 nullable: true
                 properties:
                   archive:
@@ -523,15 +531,15 @@ spec:
                     nullable: true
                     type: boolean
                   connection:
-                    description: >-
-                      The store. With `RocksDB`, the ledgers move out of it; remove the field when
-                      `status.store.phase` is `MovedOut`.
+                    description: |-
+                      The connection to the external database. If it is set while `engine` is `RocksDB`, the node migrates its ledgers
+                      from the database to its volume; remove the field once `status.store.phase` is `MovedOut`.
                     nullable: true
                     properties:
                       caSecretName:
                         description: |-
-                          The Secret whose key `ca.crt` holds the certificates against which the server's is verified. Defaults to `secretName`, which need not
-                          have that key.
+                          The name of the Secret whose key `ca.crt` holds the CA certificates for verifying the database server. Defaults
+                          to `secretName`, in which `ca.crt` is optional.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -539,8 +547,9 @@ spec:
                         type: string
                       secretName:
                         description: |-
-                          The Secret whose key `uri` holds the address, with user and password. On Kubernetes it needs the label `althing.dev/store-of`, whose
-                          value is the name of the Node. `althing up` reads it from the manifests. An optional key `client.pem` holds a client certificate and its key.
+                          The name of the Secret whose key `uri` holds the database's connection URI, including user and password. The
+                          optional key `client.pem` holds a client certificate and its private key. On Kubernetes the Secret needs the
+                          label `althing.dev/store-of`, whose value is the name of the Node. `althing up` reads it from the manifests.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -549,7 +558,10 @@ spec:
                     - secretName
                     type: object
                   engine:
-                    description: The database in which a node stores its ledgers. Defaults to `RocksDB`.
+                    description: |-
+                      The database in which a node stores its ledgers: `RocksDB` (the default) on its volume, or an external `PostgreSQL`
+                      or `MongoDB` server. A change causes a rolling restart, and each group is down on this node until its ledger is
+                      copied.
                     enum:
                     - RocksDB
                     - PostgreSQL
@@ -563,9 +575,9 @@ spec:
                     nullable: true
                     type: boolean
                   localBlocks:
-                    description: >-
-                      With a store, the number of newest blocks of each group that the local disk
-                      keeps. Defaults to 10000.
+                    description: |-
+                      With an external database, the number of most recent blocks of each group that are also kept on the local disk.
+                      Defaults to 10000.
                     format: int64
                     maximum: 1000000000.0
                     minimum: 16.0
@@ -573,21 +585,23 @@ spec:
                     type: integer
                   restored:
                     description: |-
-                      How often the store was restored from a backup. Raise it by one before the node uses a restored store: the node then treats its vote
-                      log as lost. Defaults to 0.
+                      The number of times that the external database was restored from a backup. Raise it by one before the node uses
+                      a restored database, so that the node treats its log of consensus votes as lost and does not vote twice.
+                      Defaults to 0.
                     format: int64
                     maximum: 1000000.0
                     minimum: 0.0
                     nullable: true
                     type: integer
                   retention:
-                    description: >-
-                      How much of each ledger's past the node keeps. Defaults to everything.
-                      Overrides `retention.*` in the `spec.local.settings` of its groups.
+                    description: |-
+                      How much history of each ledger the node keeps; older transactions, receipts and states are pruned. If both
+                      `blocks` and `days` are set, the longer period applies. By default nothing is pruned. Overrides `retention.*` in
+                      the `spec.local.settings` of its groups.
                     nullable: true
                     properties:
                       blocks:
-                        description: The number of newest blocks.
+                        description: The number of most recent blocks to keep.
                         format: int64
                         maximum: 1000000000.0
                         minimum: 1000.0
@@ -595,15 +609,15 @@ spec:
                         type: integer
                       copies:
                         description: |-
-                          How many members without a retention must have a block before the node drops it. One of the own agency with a store is always enough.
-                          With 0, blocks may be lost to all members. Defaults to 2.
+                          The number of non-pruning members that must have a block before this node prunes it. One node of the same agency
+                          with an external database is always enough. With 0, a block may be lost from all members. Defaults to 2.
                         format: int32
                         maximum: 256.0
                         minimum: 0.0
                         nullable: true
                         type: integer
                       days:
-                        description: The days before the newest block.
+                        description: The number of days of history to keep, counted back from the newest block.
                         format: int32
                         maximum: 36500.0
                         minimum: 1.0
@@ -612,8 +626,8 @@ spec:
                     type: object
                   size:
                     description: |-
-                      The size of the volume, such as `20Gi`; `10Gi` by default. It can be increased but not decreased. With a store, the limit of the local
-                      copy, which applies from the next pod on.
+                      The size of the volume, such as `20Gi`. Defaults to `10Gi`. It can be increased but not decreased. With an
+                      external database, it limits the local copy instead, and a change applies when the pod is next recreated.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -634,14 +648,14 @@ spec:
                 - message: "spec.storage.retention: a store keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks"
                   rule: "!has(self.retention) || !has(self.connection)"
               suspend:
-                description: >-
-                  Stops the node and keeps its keys and data. It waits for its turn like a
-                  restart, unless all sealers of its groups are suspended.
+                description: |-
+                  Stops the node and keeps its keys and data. As in a rolling restart, the operator waits until the node can stop
+                  without costing a group its quorum, unless all sealers (validators) of its groups are suspended.
                 type: boolean
               template:
                 description: |-
-                  Metadata and scheduling of the objects created for the node; overrides the Agency's. A change restarts nodes one at a time. Ignored
-                  by `althing up`.
+                  Metadata and scheduling settings of the objects created for the node. They override the Agency's template. A
+                  change causes a rolling restart. Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
@@ -651,33 +665,33 @@ spec:
                     maxProperties: 32
                     type: object
                   egress:
-                    description: >-
-                      If set, even to `{}`, pods may reach only DNS, their peers, their stores and
-                      what `allow` lists. A change restarts no node.
+                    description: |-
+                      Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
+                      their external databases and the destinations in `allow`. A change restarts no node.
                     nullable: true
                     properties:
                       allow:
-                        description: Further destinations.
+                        description: Additional destinations to which pods may connect.
                         items:
-                          description: A destination. At least one field is required.
+                          description: A destination to which pods may connect. At least one field is required.
                           properties:
                             namespace:
-                              description: >-
-                                A namespace, for all of its pods. With neither this nor `network`, the port is
-                                open to every address.
+                              description: |-
+                                A namespace, all of whose pods may be reached. If neither this field nor `network` is set, `port` is allowed at
+                                any address.
                               maxLength: 63
                               minLength: 1
                               nullable: true
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               type: string
                             network:
-                              description: A network, such as `192.0.2.0/24` or `2001:db8::/32`.
+                              description: The destination's CIDR range, such as `192.0.2.0/24` or `2001:db8::/32`.
                               maxLength: 43
                               minLength: 4
                               nullable: true
                               type: string
                             port:
-                              description: A TCP port. If unset, all ports and protocols.
+                              description: The destination's TCP port. If unset, all ports and protocols are allowed.
                               format: int32
                               maximum: 65535.0
                               minimum: 1.0
@@ -687,9 +701,9 @@ spec:
                         maxItems: 16
                         type: array
                       networks:
-                        description: >-
-                          The networks in which peers and stores outside the cluster are, such as
-                          `192.0.2.0/24`. If empty, their ports are open to every address.
+                        description: |-
+                          The CIDR ranges of the peers and databases outside the cluster, such as `192.0.2.0/24`. If empty, pods may
+                          connect to their ports at any address.
                         items:
                           maxLength: 43
                           minLength: 4
@@ -723,7 +737,7 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels that the machine of a pod must have.
+                    description: "The node selector of the pods: labels that a Kubernetes node must have to run them."
                     maxProperties: 32
                     type: object
                   priorityClassName:
@@ -734,7 +748,10 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
                   sealersApart:
-                    description: How far apart the sealers of a group stand.
+                    description: |-
+                      The anti-affinity between the pods of a group's sealers (validators). `Preferred`, the default, spreads them over
+                      Kubernetes nodes and zones where possible. `Machines` requires different Kubernetes nodes, and `Zones` different
+                      zones; a pod that cannot be scheduled that way stays pending.
                     enum:
                     - Preferred
                     - Machines
@@ -742,12 +759,12 @@ spec:
                     nullable: true
                     type: string
                   tolerations:
-                    description: Taints of machines that pods tolerate.
+                    description: The tolerations of the pods, as in a pod spec.
                     items:
                       description: A pod toleration, with limits on its values.
                       properties:
                         effect:
-                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
+                          description: "The taint effect to tolerate: `NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
                           maxLength: 16
                           nullable: true
                           pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
@@ -761,7 +778,9 @@ spec:
                           nullable: true
                           type: string
                         operator:
-                          description: "`Equal` (the default) or `Exists`, which takes no value."
+                          description: |-
+                            How the taint is matched: `Equal` (the default) compares its value, and `Exists` matches any value and requires
+                            `value` to be unset.
                           maxLength: 6
                           nullable: true
                           pattern: ^(Equal|Exists)$
@@ -826,15 +845,15 @@ spec:
                 nullable: true
                 properties:
                   sequence:
-                    description: >-
-                      Increases with every change that the agency signs. A number below the last
-                      accepted one is refused.
+                    description: |-
+                      The version of the signed data, which increases with every change. A number below the last accepted one is
+                      refused.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
                     type: integer
                   signature:
-                    description: r and s of the agency key's signature, 128 hex digits.
+                    description: "The signature by the agency's key: its values r and s, as 128 hex digits."
                     maxLength: 128
                     minLength: 128
                     pattern: ^[0-9a-f]{128}$
@@ -861,9 +880,9 @@ spec:
                 nullable: true
                 type: string
               conditions:
-                description: >-
-                  The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-                  RestartPending, Suspended, CrashLoop.
+                description: |-
+                  The conditions of the node. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
+                  RestartPending, Suspended and CrashLoop.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -921,14 +940,16 @@ spec:
                 maxItems: 1024
                 type: array
               image:
-                description: "The image of the node's pod, or of its last one, by the name that the operator asked for. For `althing up`: the digest of its program."
+                description: |-
+                  The image of the node's current or most recent pod, as the operator specified it. With `althing up`, the digest
+                  of the node's executable.
                 maxLength: 512
                 nullable: true
                 type: string
               lastBackupTime:
-                description: >-
-                  The target of `spec.backup` has every block that the node had at this time, in
-                  all its groups.
+                description: |-
+                  The time up to which all of the node's ledgers are backed up: the backup target has every block that the node
+                  had then.
                 format: date-time
                 nullable: true
                 type: string
@@ -938,32 +959,37 @@ spec:
                 nullable: true
                 type: string
               observedGeneration:
-                description: The generation this status was computed from.
+                description: The `metadata.generation` from which the operator computed this status.
                 format: int64
                 nullable: true
                 type: integer
               previousImage:
                 description: >-
-                  The image before the last upgrade. The node goes back to it without a canary
-                  period.
+                  The image that the node ran before its last upgrade. A rollback to this image
+                  needs no canary period.
                 maxLength: 512
                 nullable: true
                 type: string
               source:
-                description: >-
-                  The origin of the facts that are in force. Of a manifest and a bundle from
-                  peers, the one with the higher number counts.
+                description: |-
+                  The origin of the public data in use: `Manifest` for this object's spec, or `Peers` for a bundle that arrived by
+                  gossip between nodes. The data with the higher sequence number is used.
                 enum:
                 - Manifest
                 - Peers
                 nullable: true
                 type: string
               store:
-                description: The node's relation to its store. Absent while it has none.
+                description: >-
+                  The state of the node's migration to or from an external database. Absent if
+                  the node has no external database.
                 nullable: true
                 properties:
                   engine:
-                    description: The database in which a node stores its ledgers. Defaults to `RocksDB`.
+                    description: |-
+                      The database in which a node stores its ledgers: `RocksDB` (the default) on its volume, or an external `PostgreSQL`
+                      or `MongoDB` server. A change causes a rolling restart, and each group is down on this node until its ledger is
+                      copied.
                     enum:
                     - RocksDB
                     - PostgreSQL
@@ -971,7 +997,10 @@ spec:
                     nullable: true
                     type: string
                   phase:
-                    description: "`MovingIn` and `MovingOut`: both volume and store are needed. `Stored`: the store suffices. `MovedOut`: the volume suffices."
+                    description: |-
+                      Where the node's ledgers are. During `MovingIn` (to the external database) and `MovingOut` (back to the volume),
+                      both the volume and the database are needed. With `Stored` the database holds everything, and with `MovedOut` the
+                      volume does.
                     enum:
                     - MovingIn
                     - Stored

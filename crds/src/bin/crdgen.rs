@@ -1,4 +1,5 @@
-//! Writes `manifests/`, `examples/` and the reference page, or, with `--check`, says whether they are stale.
+//! Generates the CRDs, admission policies, examples and the reference page. With `--check`, it writes nothing and fails
+//! if any of these files is out of date.
 
 use std::path::Path;
 use std::process::ExitCode;

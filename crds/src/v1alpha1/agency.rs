@@ -11,7 +11,8 @@ use super::common::{Attestation, FactSource};
 use super::group::AgreedMember;
 use super::template::Template;
 
-/// An accepted value is fixed; one that was never accepted can be corrected.
+/// A CEL rule that makes an external agency's governance account immutable once the operator has accepted it. A value
+/// that was never accepted can still be corrected.
 const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) \
     || !has(oldSelf.spec.external.governanceAccount) || !has(oldSelf.status) || !has(oldSelf.status.governanceAccount) \
     || oldSelf.spec.external.governanceAccount.lowerAscii() != oldSelf.status.governanceAccount.lowerAscii() \
@@ -59,32 +60,35 @@ pub struct AgencySpec {
     /// The name of the Consortium in this namespace. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub consortium: String,
-    /// The agency certificate in PEM, as the registrar issued it for `status.certificateSigningRequest`. Only for a local agency of a
-    /// consortium whose chain key is elsewhere.
+    /// The agency's CA certificate in PEM, which the registrar (the holder of the consortium's root key) issued for
+    /// `status.certificateSigningRequest`. Set it only for an agency that is managed in this namespace while the
+    /// registrar is elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// Marks the agency as managed outside this namespace, and holds its public data.
+    /// The public data of an agency that is managed outside this namespace, usually imported from that agency's bundle.
+    /// If this field is set, the operator generates no keys for the agency.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalAgency>,
     /// Selects the changes that the agency votes for automatically. Defaults to `Manifest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
-    /// The container image of the agency's nodes that name none; overrides the Consortium's. Ignored by `althing up`.
+    /// The default container image of the agency's nodes. It overrides the Consortium's image, and a Node can override
+    /// it. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Suspends all nodes of the agency, as `spec.suspend` of each would.
+    /// Stops all nodes of the agency and keeps their keys and data, as if each Node had `spec.suspend` set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
-    /// Metadata and scheduling of the objects created for the agency and its nodes; overrides the Consortium's. A change restarts nodes one
-    /// at a time. Ignored by `althing up`.
+    /// Metadata and scheduling settings of the objects created for the agency and its nodes. They override the
+    /// Consortium's template. A change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
 }
 
-/// The changes that the agency's operator votes for. With `Manifest`, the default, these are all that the agency's manifests declare. With
-/// `Manual`, they are only those that a person has approved by id.
+/// Selects the governance changes for which the operator casts the agency's vote. With `Manifest`, the default, it
+/// votes for every change that the manifests declare. With `Manual`, a person must also approve each change by its id.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Approval {
     /// Vote for the changes that the agency's manifests declare.
@@ -106,14 +110,16 @@ pub struct ExternalAgency {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate_signing_request: Option<String>,
-    /// The agency's account on the chain, `0x` and 40 hex digits.
+    /// The account with which the agency votes on the chain, as `0x` and 40 hex digits. Immutable once accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$"))]
     pub governance_account: Option<String>,
-    /// The chain certificates that all of the agency's nodes trust and present. Used during a rollover of the chain certificate.
+    /// Digests of the certificates that all of the agency's nodes trust and present. A rollover of the chain (root)
+    /// certificate uses them to decide when it can proceed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// The agency's signature over this data. Required with `certificate`; a signing request is confirmed by its fingerprint instead.
+    /// The signature with which the agency vouches for the data in `external`. Required with `certificate`; a signing
+    /// request is confirmed by its fingerprint instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
     /// The genesis documents that the agency computed for the groups it shares with this namespace, each with its own signature.
@@ -121,7 +127,8 @@ pub struct ExternalAgency {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub genesis: Vec<SignedGenesis>,
-    /// The agency's signed requests to groups in which it has no seat. A seat votes for a request only if its own manifest declares it.
+    /// The agency's signed requests for node roles or a committee seat, in groups where it cannot vote itself. A
+    /// committee member votes for a request only if its own Group manifest declares the same change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
@@ -166,7 +173,8 @@ pub struct RequestedSeat {
     /// Voting weight of the requested committee seat.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub weight: i32,
-    /// The sequence number of this change: one more than the chain's count of changes to the same subject.
+    /// The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+    /// change has the number 1.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
@@ -178,18 +186,19 @@ pub struct SignedGenesis {
     /// The name of the Group.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub group: String,
-    /// The hash of the canonical document, `0x` and 64 hex digits.
+    /// The hash of the canonical genesis document, as `0x` and 64 hex digits.
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub hash: String,
     /// The canonical genesis document, used to report which field differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 65536))]
     pub document: Option<String>,
-    /// A block that the agency's nodes have, in the JSON format of `group.N.checkpoint`. A new member takes its first checkpoint from it.
+    /// A block that the agency's nodes have, in the JSON format of the file `group.N.checkpoint`. A new member derives
+    /// its first trusted checkpoint from such blocks, and accepts only a ledger that contains that checkpoint.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 49152))]
     pub checkpoint: Option<String>,
-    /// The agency's signature over name, hash and checkpoint.
+    /// The agency's signature over the group's name, the hash and the checkpoint.
     pub attestation: Attestation,
 }
 
@@ -197,20 +206,21 @@ pub struct SignedGenesis {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyStatus {
-    /// The generation this status was computed from.
+    /// The `metadata.generation` from which the operator computed this status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, Suspended.
+    /// The conditions of the agency. Their types are Ready, Reconciling, Stalled, CertificatesValid and Suspended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// For an external agency: the highest accepted attestation sequence of each of its Nodes. An entry outlives its Node, so that an older
-    /// bundle stays refused.
+    /// For an external agency, the highest attestation sequence number accepted for each of its Nodes. An entry is kept
+    /// after its Node is deleted, so that older data cannot be replayed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub node_sequences: BTreeMap<String, i64>,
-    /// The certificate signing request for the registrar, in PEM, when the chain key is elsewhere.
+    /// The certificate signing request in PEM, to be sent to the registrar if the consortium's root key is held
+    /// elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate_signing_request: Option<String>,
@@ -222,12 +232,12 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
-    /// For a local agency in the SM edition: the certificate of its client authority in PEM. Clients verify the agency's nodes against it,
-    /// and it issues the sdk and admin certificates.
+    /// The PEM certificate of the agency's separate P-256 CA for clients. Clients verify the agency's nodes against it,
+    /// and it issues the sdk and admin certificates. Set only for a local agency with `SM` cryptography.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub client_authority: Option<String>,
-    /// The agency's account on the chain.
+    /// The account with which the agency votes on the chain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
     pub governance_account: Option<String>,
@@ -240,13 +250,16 @@ pub struct AgencyStatus {
     /// The agency's signature over its public data. For an external agency, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// The number of the agency's newest gossiped bundle: the one that was signed here, or for an external agency received from peers.
+    /// The sequence number of the agency's newest bundle, the signed public data that nodes gossip to each other. For a
+    /// local agency this is the newest bundle signed here; for an external agency, the newest received from peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,
-    /// For an external agency: where its newest facts came from. For a local one: `Peers` if its certificate is newer than `spec.certificate`.
+    /// The origin of an external agency's newest public data. For a local agency, it is `Peers` if a certificate newer
+    /// than `spec.certificate` arrived by gossip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<FactSource>,
-    /// For an external agency whose `source` is `Peers`: its signed requests, in place of `spec.external.requests`.
+    /// An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`
+    /// is `Peers`, they replace `spec.external.requests`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub requests: Vec<SignedRequests>,

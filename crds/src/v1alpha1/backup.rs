@@ -3,18 +3,20 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Where and how often the node backs its ledgers up, while it runs.
+/// The destination and schedule of a node's online ledger backups.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeBackup {
-    /// `s3://BUCKET/PREFIX`, or for `althing up` the absolute path of a folder. Nodes may share a target.
+    /// The destination of the backups: `s3://BUCKET/PREFIX`, or with `althing up` the absolute path of a folder.
+    /// Several nodes may share a target.
     #[schemars(
         length(min = 2, max = 512),
         regex(pattern = "^(s3://[a-z0-9][-a-z0-9.]*)?(/[-A-Za-z0-9_.]+)*/?$")
     )]
     pub target: String,
-    /// The Secret with the key `encryption-key`, 32 or more random characters. For S3 it also has `access-key-id`, `secret-access-key` and,
-    /// for a private authority, `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, with the name of the Node or its Agency.
+    /// The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups. For S3
+    /// the Secret also holds `access-key-id`, `secret-access-key` and, for a private CA, `ca.crt`. On Kubernetes it
+    /// needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: String,
     /// The URL of the S3 server. Defaults to Amazon's.
@@ -32,16 +34,17 @@ pub struct NodeBackup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 32))]
     pub every: Option<String>,
-    /// The time between two full backups. The others hold only the new blocks. Defaults to `7d`.
+    /// The time between two full backups. The backups in between are incremental and hold only new blocks. Defaults to
+    /// `7d`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 32))]
     pub full_every: Option<String>,
-    /// The number of full backups that are kept, each with the backups after it. Defaults to 2.
+    /// The number of full backups to keep, each with its incremental backups. Defaults to 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub keep: Option<i32>,
-    /// The nodeID of another node, or its first 16 digits. A node with neither a ledger nor backups of its own restores that node's backups
-    /// from the same target. Both nodes need the same `encryption-key`.
+    /// Another node whose backups this node restores if it has neither a ledger nor backups of its own. Give that
+    /// node's nodeID, or its first 16 digits. Both nodes must use the same target and `encryption-key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 16, max = 128), regex(pattern = "^([0-9a-f]{16}|[0-9a-f]{128})$"))]
     pub restore_from: Option<String>,

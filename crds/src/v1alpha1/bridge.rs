@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 const NAME: &str = "^[a-z]([-a-z0-9]*[a-z0-9])?$";
 const SECRET: &str = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
 const ADDRESS: &str = "^0x[0-9a-fA-F]{40}$";
-/// 38 digits always fit the 128 bits that the contracts have.
+/// The pattern of a token amount. A number of 38 digits always fits into the 128 bits that the contracts use.
 const AMOUNT: &str = "^[1-9][0-9]{0,37}$";
 
-/// The contracts have these values built in. `contracts` itself may change, so that a mistyped address can be corrected.
+/// A CEL rule that makes the group, the token and the foreign chain immutable after deployment, because the contracts
+/// have them built in. `contracts` itself may change, so that a mistyped address can be corrected.
 const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contracts) || (self.group == oldSelf.group \
     && self.token == oldSelf.token && has(self.foreign.group) == has(oldSelf.foreign.group) \
     && (!has(self.foreign.group) || self.foreign.group == oldSelf.foreign.group) \
@@ -53,41 +54,46 @@ pub struct BridgeSpec {
     /// The name of the Group in this namespace that has the wrapped token.
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub group: String,
-    /// The chain on which the token is locked.
+    /// The other chain of the bridge, on which the original token is locked.
     pub foreign: ForeignChain,
-    /// The ERC-20 token.
+    /// The original ERC-20 token on the foreign chain.
     pub token: BridgeToken,
-    /// The agencies that sign transfers and together own the contracts. A change takes effect when `threshold` of the present ones
-    /// declare the same.
+    /// The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent. A change takes
+    /// effect when `threshold` of the current signers declare it in their manifests.
     #[schemars(length(min = 2, max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub signers: Vec<BridgeSigner>,
-    /// The signatures that a transfer or a change needs. At least 2, so that no agency decides alone.
+    /// The number of signatures that a transfer or a configuration change needs. At least 2, so that no agency decides
+    /// alone.
     #[schemars(range(min = 2, max = 32))]
     pub threshold: i32,
-    /// Limits of the amounts. Without them, any amount passes.
+    /// Limits on transferred amounts, each in the token's smallest unit as a quoted decimal number. If unset, any
+    /// amount is accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BridgeLimits>,
-    /// The accounts on the group that may receive deposits. Without the field all may, and an empty list admits none. Withdrawals are
-    /// always open.
+    /// The accounts on the group that may receive deposits. If unset, every account may; an empty list allows none. The
+    /// list does not restrict withdrawals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024), inner(length(equal = 42), regex(pattern = ADDRESS)))]
     pub allow_list: Option<Vec<String>>,
-    /// Asks that both sides refuse new transfers. It takes effect when `threshold` signers declare it.
+    /// Pauses the bridge, so that both chains refuse new transfers. It takes effect when `threshold` signers have set
+    /// it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
-    /// The addresses that `althing bridge deploy` prints. No agent runs without them.
+    /// The addresses of the deployed contracts, as printed by `althing bridge deploy`. No agent runs until they are
+    /// set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contracts: Option<BridgeContracts>,
-    /// After a recovery or restore of the group, agents stop until their agencies have compared both sides. To declare that done, raise
-    /// this to the number that the condition `Ready` names. Defaults to 0.
+    /// Confirms that you have compared both chains after a recovery or restore of the group. The agents stop after such
+    /// an event; to resume them, raise this field to the number given in the `Ready` condition. Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub reconciled: Option<i64>,
 }
 
 impl BridgeSpec {
-    /// The Secret with the foreign endpoints of an agency's agent; none if the foreign chain is a group.
+    /// Returns the name of the Secret with the foreign chain's endpoints for an agency's agent, or `None` if the
+    /// foreign chain is a group.
     pub fn endpoints_secret(&self, agency: &str) -> Option<&String> {
         let shared = self.foreign.endpoints_secret_name.as_ref()?;
         let signer = self.signers.iter().find(|it| it.agency == agency);
@@ -99,7 +105,8 @@ impl BridgeSpec {
     }
 }
 
-/// The chain on which the token is locked: one behind endpoints, or another group.
+/// The chain on which the original token is locked: either a chain reached through JSON-RPC endpoints, or another
+/// group.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[x_kube(
     validation = Rule::new("has(self.endpointsSecretName) != has(self.group)").message("exactly one of endpointsSecretName and group must be given"),
@@ -116,11 +123,13 @@ pub struct ForeignChain {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
     pub endpoints_secret_name: Option<String>,
-    /// The name of another Group in this namespace, in which every local signer has a node.
+    /// The name of another Group in this namespace that serves as the foreign chain. Every local signer must have a
+    /// node in it. Mutually exclusive with `endpointsSecretName`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub group: Option<String>,
-    /// When a block counts as final. Defaults to the tag `finalized`; a group's blocks are final at once.
+    /// The rule by which a block of the foreign chain counts as final. Defaults to the tag `finalized`. The blocks of a
+    /// group are final immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finality: Option<BridgeFinality>,
 }
@@ -129,46 +138,47 @@ pub struct ForeignChain {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[x_kube(validation = Rule::new("has(self.tag) != has(self.depth)").message("exactly one of tag and depth must be given"))]
 pub struct BridgeFinality {
-    /// Up to the block that the endpoints give for this tag.
+    /// Treats all blocks up to the one with this JSON-RPC block tag as final.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tag: Option<FinalityTag>,
-    /// Once this many blocks have followed it.
+    /// Treats a block as final once this many blocks have followed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 100_000))]
     pub depth: Option<i32>,
 }
 
-/// A block tag of Ethereum's JSON-RPC API.
+/// The JSON-RPC block tag, `finalized` or `safe`, up to which blocks count as final.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum FinalityTag {
     /// The newest block that the chain's consensus has made final.
     Finalized,
-    /// The newest block that stays while most validators are honest.
+    /// The newest block that will not be reorganised as long as most validators are honest.
     Safe,
 }
 
 /// The ERC-20 token.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 pub struct BridgeToken {
-    /// Its address on the foreign chain: `0x` and 40 hex digits, in quotation marks.
+    /// The address of the token contract on the foreign chain, as a quoted string of `0x` and 40 hex digits.
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub address: String,
 }
 
-/// An agency that signs.
+/// An agency that signs the bridge's transfers.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeSigner {
     /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub agency: String,
-    /// The account of its agent, from `status.signers` of that agency's own Bridge. Needed for an external agency; for a local one, it
-    /// must be that of its key.
+    /// The account of the agency's bridge agent, from `status.signers` of that agency's own Bridge. Required for an
+    /// external agency. If set for a local agency, it must match the agent's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub account: Option<String>,
-    /// For a local agency: a Secret that replaces `foreign.endpointsSecretName`, so that the agents do not all believe one provider.
+    /// The name of a Secret that overrides `foreign.endpointsSecretName` for this local agency, so that the agents do
+    /// not all trust the same provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
     pub endpoints_secret_name: Option<String>,
@@ -178,59 +188,66 @@ pub struct BridgeSigner {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeLimits {
-    /// The smallest deposit or withdrawal, so that dust does not use up the agents' gas.
+    /// The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the
+    /// agents' gas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub minimum: Option<String>,
-    /// The largest deposit or withdrawal. At most `daily`, to which it defaults.
+    /// The largest deposit or withdrawal, in the token's smallest unit. It defaults to `daily` and must not exceed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub maximum: Option<String>,
-    /// The most that may begin, and be delivered, in a day in each direction.
+    /// The largest total amount that may be sent, and that may be delivered, per day in each direction, in the token's
+    /// smallest unit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub daily: Option<String>,
 }
 
-/// One address on each side, from which those of all contracts are derived.
+/// The bridge's address on each chain, from which the addresses of all its contracts are derived.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 pub struct BridgeContracts {
-    /// On the foreign chain: `0x` and 40 hex digits, in quotation marks.
+    /// The bridge's address on the foreign chain, as a quoted string of `0x` and 40 hex digits.
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub foreign: String,
-    /// On the group, likewise.
+    /// The bridge's address on the group, as a quoted string of `0x` and 40 hex digits.
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub home: String,
-    /// The first owners whom this agency trusts. Agents refuse contracts that began with a lower threshold or another account.
-    /// Defaults to `signers` and `threshold`, so it is needed before a first signer is replaced or the threshold is raised.
+    /// The initial owners of the contracts that this agency trusts. Agents refuse contracts that were deployed with a
+    /// lower threshold or with any other owner. It defaults to `signers` and `threshold`, so set it before you replace
+    /// an initial signer or raise the threshold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founding: Option<BridgeFounding>,
 }
 
-/// The first owners of the contracts. A threshold of them could have kept a hidden way to all tokens.
+/// The initial owners of the contracts. They must be trusted, because a threshold of them could have installed a back
+/// door to all tokens.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 pub struct BridgeFounding {
-    /// The threshold at the deployment.
+    /// The signature threshold with which the contracts were deployed.
     #[schemars(range(min = 2, max = 32))]
     pub threshold: i32,
-    /// The signers' accounts at the deployment.
+    /// The signers' accounts with which the contracts were deployed.
     #[schemars(length(min = 2, max = 32), inner(length(equal = 42), regex(pattern = ADDRESS)))]
     pub accounts: Vec<String>,
 }
 
-/// The observed state of a bridge. Heights, sums and transfers change too often for it: `althing bridge status` shows them.
+/// The observed state of a bridge. Block heights, balances and transfers change too often to be listed here; `althing
+/// bridge status` shows them.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeStatus {
-    /// The generation this status was computed from.
+    /// The `metadata.generation` from which the operator computed this status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, InSync; Disturbed while an agent works and reports a fault of others.
+    /// The conditions of the bridge. Their types are Ready, Reconciling, Stalled and InSync. Disturbed is present while
+    /// an agent is working but reports a fault outside itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// The signers whose accounts are known, and the local ones that were removed from the spec and not yet from the contracts.
+    /// The signers whose accounts are known, including local signers that were removed from the spec but not yet from
+    /// the contracts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
@@ -243,14 +260,14 @@ pub struct BridgeSignerStatus {
     /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// The account with which its agent signs, and pays for gas on both chains.
+    /// The account with which the agency's agent signs transfers and pays for gas on both chains.
     #[schemars(length(max = 42))]
     pub account: String,
-    /// For a local agency: `Done` while its agent works, else a reason as in conditions.
+    /// The state of a local agency's agent: `Done` while it works, otherwise a condition reason that names the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub reason: Option<String>,
-    /// The obstacle of its agent, and what to do.
+    /// A description of the agent's problem and how to fix it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048))]
     pub message: Option<String>,

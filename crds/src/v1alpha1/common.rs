@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Attestation {
-    /// Increases with every change that the agency signs. A number below the last accepted one is refused.
+    /// The version of the signed data, which increases with every change. A number below the last accepted one is
+    /// refused.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub sequence: i64,
-    /// r and s of the agency key's signature, 128 hex digits.
+    /// The signature by the agency's key: its values r and s, as 128 hex digits.
     #[schemars(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$"))]
     pub signature: String,
 }
@@ -25,11 +26,12 @@ pub enum DeletionPolicy {
     Delete,
 }
 
-/// The origin of the facts that are in force. Of a manifest and a bundle from peers, the one with the higher number counts.
+/// The origin of the public data in use: `Manifest` for this object's spec, or `Peers` for a bundle that arrived by
+/// gossip between nodes. The data with the higher sequence number is used.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FactSource {
     /// The object's manifest.
     Manifest,
-    /// A bundle that came over the nodes' connections.
+    /// A bundle that arrived by gossip between nodes.
     Peers,
 }

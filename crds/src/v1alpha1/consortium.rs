@@ -1,4 +1,4 @@
-//! Consortium: one chain identity.
+//! Consortium: the chain id, cryptography and root certificate that all member organisations share.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::{CustomResource, KubeSchema};
@@ -51,39 +51,44 @@ pub struct ConsortiumSpec {
     /// The chain id, 1 to 274877906942, so that `chainId · 32768 + groupId` stays below 2^53 for every group. Immutable.
     #[schemars(range(min = 1, max = 274_877_906_942_i64))]
     pub chain_id: i64,
-    /// The cryptographic edition. Immutable. With SM, clients still use standard TLS: each agency issues a second set of P-256 certificates
-    /// from its client authority.
+    /// The set of cryptographic algorithms: `Standard` (P-256, secp256k1, Keccak-256) or `SM` (the Chinese standards
+    /// SM2, SM3 and SM4). With `SM`, clients still use standard TLS, for which each agency has a separate P-256 CA.
+    /// Immutable.
     #[serde(default)]
     pub cryptography: Cryptography,
-    /// The signer of agency certificates. Set only in the namespace that holds the chain key.
+    /// The consortium's root CA, which signs the certificates of agencies. Set it only in the namespace that holds the
+    /// chain key (the root CA's private key).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registrar: Option<Registrar>,
-    /// The chain certificates this namespace trusts. A managed registrar's own certificate is trusted without being listed.
+    /// The chain certificates (root CA certificates) that this namespace trusts. A managed registrar's own certificate
+    /// is trusted without being listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<Trust>,
     /// The registrar's signed list of revoked nodes, agencies and certificates. Entries cannot be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// The container image of the local nodes for which neither Node nor Agency names one. Ignored by `althing up`.
+    /// The default container image of the nodes in this namespace. An Agency or a Node can override it. Ignored by
+    /// `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Suspends all nodes of the consortium in this namespace, as `spec.suspend` of each would.
+    /// Stops all nodes of the consortium in this namespace and keeps their keys and data, as if each Node had
+    /// `spec.suspend` set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
-    /// Metadata and scheduling of the objects created for the consortium and its agencies, groups and nodes. A change restarts nodes one at
-    /// a time. Ignored by `althing up`.
+    /// Metadata and scheduling settings of the objects created for the consortium and its agencies, groups and nodes. A
+    /// change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
 }
 
-/// The cryptographic edition.
+/// The set of cryptographic algorithms that a consortium uses.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Cryptography {
     /// P-256 identities, secp256k1 accounts, Keccak-256.
     #[default]
     Standard,
-    /// SM2, SM3, SM4.
+    /// The Chinese national standards: SM2 signatures, SM3 hashes and SM4 encryption.
     SM,
 }
 
@@ -92,15 +97,16 @@ pub enum Cryptography {
 #[x_kube(cel, validation = Rule::new("has(self.managed) != has(self.secretName)").message("exactly one of managed and secretName must be given"))]
 #[serde(rename_all = "camelCase")]
 pub struct Registrar {
-    /// Have the operator generate the chain key.
+    /// Makes the operator generate the chain key and its root certificate. Mutually exclusive with `secretName`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<ManagedRegistrar>,
-    /// A Secret in this namespace with `tls.key` and `tls.crt` from an external certificate authority. A new pair in it, or another name,
-    /// rolls the chain certificate over. An encrypted key has its passphrase in the entry `passphrase`.
+    /// The name of a Secret in this namespace with your own chain key and certificate, as `tls.key` and `tls.crt`.
+    /// Replacing the pair, or naming another Secret, starts a rollover of the chain certificate. If the key is
+    /// encrypted, the Secret must also hold `passphrase`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: Option<String>,
-    /// The external agencies whose certificate signing requests are signed.
+    /// The external agencies whose certificate signing requests the registrar approves and signs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
@@ -115,8 +121,9 @@ pub struct ManagedRegistrar {
     #[serde(default = "chain_validity")]
     #[schemars(length(min = 2, max = 32), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub validity: String,
-    /// The numbers of the trusted chain keys, ascending; initially `[1]`. `[1, 2]` generates a second key, which signs once every node
-    /// trusts it. `[2]` ends trust in the first key once no node presents a certificate under it. Keys are never deleted.
+    /// The numbers of the trusted chain keys, in ascending order; initially `[1]`. To rotate the key, first set `[1,
+    /// 2]`: the operator generates a second key and signs with it once every node trusts it. Then set `[2]`: the first
+    /// key is distrusted once no node presents a certificate issued under it. Keys are never deleted.
     #[serde(default = "first_key")]
     #[schemars(length(min = 1, max = 8), inner(range(min = 1, max = 999)))]
     #[x_kube(validation = Rule::new("self.isSorted() && self.all(k, self.exists_one(other, other == k))").message("keys: ascending, each once"))]
@@ -131,7 +138,7 @@ fn first_key() -> Vec<i64> {
     vec![1]
 }
 
-/// One agency whose request is signed, confirmed by fingerprint over another channel.
+/// The approval of one agency's certificate signing request. Confirm its fingerprint with the agency out of band.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Admission {
@@ -151,12 +158,13 @@ pub struct Trust {
     #[serde(default)]
     #[schemars(length(max = 8), inner(length(min = 64, max = 8192)))]
     pub certificates: Vec<String>,
-    /// SHA-256 fingerprint (DER) of the current issuing certificate, 64 hex digits. Required when there are several.
+    /// The SHA-256 fingerprint (DER) of the chain certificate that currently issues agency certificates, as 64 hex
+    /// digits. Required if several certificates are trusted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))]
     pub issuing: Option<String>,
-    /// Agencies that a rollover does not wait for, each until a deadline. Use it when an agency's nodes do not report or do not adopt the
-    /// new certificate.
+    /// The agencies that a rollover of the chain certificate does not wait for, each until a deadline. Add one if its
+    /// nodes do not report or do not adopt the new certificate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
@@ -198,7 +206,8 @@ pub struct Revocations {
     /// For emergencies only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
-    /// r and s of the chain key's signature over the list, 128 hex digits. Omit it in the registrar's namespace, where the operator signs.
+    /// The chain key's signature over the list: its values r and s, as 128 hex digits. Omit it in the registrar's
+    /// namespace, where the operator signs the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$"))]
     pub signature: Option<String>,
@@ -208,15 +217,16 @@ pub struct Revocations {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct ConsortiumStatus {
-    /// The generation this status was computed from.
+    /// The `metadata.generation` from which the operator computed this status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RenewalNeeded, Suspended.
+    /// The conditions of the consortium. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
+    /// RenewalNeeded and Suspended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// The current issuing chain certificate in PEM.
+    /// The chain certificate (root CA certificate) that currently issues agency certificates, in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8192))]
     pub certificate: Option<String>,
@@ -231,7 +241,8 @@ pub struct ConsortiumStatus {
     /// In the registrar's namespace: the signed revocation list, which other namespaces copy into `spec.revocations`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// Agencies without a manifest here whose bundles have come from peers. Nothing of them is in force.
+    /// The agencies whose bundles arrived by gossip but that have no Agency manifest in this namespace. Their data is
+    /// not used.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(max = 40)))]
     pub unknown_agencies: Vec<String>,

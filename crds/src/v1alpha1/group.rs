@@ -1,4 +1,4 @@
-//! Group: one ledger.
+//! Group: one ledger, with its genesis, the changes to vote for, and its local settings.
 
 use std::collections::BTreeMap;
 
@@ -84,8 +84,9 @@ pub struct GroupSpec {
     pub group_id: i32,
     /// The configuration of block 0. Once the operator has recorded it, it is immutable, except that `hash` may be added.
     pub genesis: GroupGenesis,
-    /// The on-chain state that this namespace votes for. Every entry is explicit and numbered; a missing entry never causes a vote, a
-    /// withdrawal or a removal.
+    /// The desired on-chain configuration: node roles, committee seats, system settings and permissions. The agencies
+    /// of this namespace vote for each entry, which takes effect once the committee has passed it. Omitting an entry
+    /// never casts or withdraws a vote, and removes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<Agreed>,
     /// The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
@@ -93,7 +94,8 @@ pub struct GroupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 131_072))]
     pub recovery: Option<String>,
-    /// Settings of this namespace only; not exported in bundles.
+    /// Settings that apply only to the nodes of this namespace. They need no vote and are not shared with other
+    /// agencies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local: Option<GroupLocal>,
 }
@@ -112,7 +114,7 @@ impl GroupSpec {
             .or_else(|| is_founder.then_some(MemberRole::Sealer))
     }
 
-    /// The value of `local.service`.
+    /// Returns the settings of the group's client Service (`local.service`), if there are any.
     pub fn service(&self) -> Option<&GroupService> {
         self.local.as_ref()?.service.as_ref()
     }
@@ -125,15 +127,15 @@ pub struct GroupGenesis {
     /// The time of block 0.
     #[serde(deserialize_with = "super::timestamp::required")]
     pub timestamp: Time,
-    /// The initial sealers, as names of Nodes in this namespace; at least one.
+    /// The initial sealers (validators), as names of Nodes in this namespace. At least one is required.
     #[schemars(
         length(min = 1, max = 256),
         inner(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))
     )]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub sealers: Vec<String>,
-    /// The version of the EVM rules, gas prices and system contracts. Defaults to 1. A later one must be supported by the image of every
-    /// member. The key `protocol_version` of `spec.agreed.systemConfig` raises it afterwards.
+    /// The initial version of the EVM rules, gas prices and system contracts. Defaults to 1. The image of every member
+    /// must support it. To raise it later, use the key `protocol_version` in `spec.agreed.systemConfig`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65_535))]
     pub protocol_version: Option<i32>,
@@ -143,7 +145,8 @@ pub struct GroupGenesis {
     /// How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`).
     #[serde(default)]
     pub state: StateType,
-    /// The blocks between two snapshots of the state, from which new nodes join. Defaults to 10000. Every node reads its whole state for each.
+    /// The number of blocks between two state snapshots. New nodes join by downloading a snapshot. Every node reads its
+    /// whole state to take one. Defaults to 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10, max = 1_000_000))]
     pub snapshot_interval: Option<i64>,
@@ -151,7 +154,8 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub evm_chain_id: Option<i64>,
-    /// The maximum gas that a transaction may ask for. Votes and proofs of life may need 10,000,000.
+    /// The highest gas limit that a transaction may have. Governance votes and liveness attestations may need
+    /// 10,000,000.
     #[serde(default = "gas_limit")]
     #[schemars(range(min = 10_000_000, max = 9_007_199_254_740_991_i64))]
     pub gas_limit: i64,
@@ -159,19 +163,24 @@ pub struct GroupGenesis {
     #[serde(default = "block_bytes")]
     #[schemars(range(min = 65_536, max = 7_340_032))]
     pub block_bytes: i64,
-    /// The hash function that the EVM uses.
+    /// The hash function of the EVM: `Keccak256`, which Ethereum contracts expect, or `SM3`, which requires `SM`
+    /// cryptography.
     #[serde(default)]
     pub evm_hash: EvmHash,
-    /// Makes `block.timestamp` milliseconds, as contracts written for FISCO expect. Headers and Ethereum's JSON-RPC API keep seconds.
+    /// Makes `block.timestamp` count milliseconds, as contracts written for FISCO BCOS expect. Block headers and the
+    /// Ethereum JSON-RPC API still use seconds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub millisecond_timestamps: bool,
     /// Adds the system contracts for Paillier addition, group signatures and ring signatures. They are not audited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub privacy_contracts: bool,
-    /// The committee that votes on changes. Without one, any account may propose changes, as in FISCO.
+    /// The initial committee: the agencies that vote on changes to the group. Without a committee, any account may
+    /// propose changes, as in FISCO BCOS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub committee: Option<GenesisCommittee>,
-    /// The clients that may read and the accounts that may send and deploy, until `agreed.permissions` changes them. Needs a committee.
+    /// The initial access control: which clients may read, and which accounts may send transactions and deploy
+    /// contracts. A permission that you do not set is granted to everyone, and an empty list grants it to nobody.
+    /// Requires a committee. Use `spec.agreed.permissions` for later changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub permissions: Option<GenesisPermissions>,
     /// Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing genesis accounts`
@@ -180,7 +189,8 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096))]
     pub accounts: Vec<GenesisAccount>,
-    /// Contracts that exist from block 0 on.
+    /// The standard contracts to install in block 0 at their usual addresses: Multicall3, the deterministic CREATE2
+    /// deployer, or the ERC-1820 registry.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Set)]
@@ -210,22 +220,26 @@ const fn block_bytes() -> i64 {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisConsensus {
-    /// The consensus protocol, which determines how many sealers may fail, and whether they may lie.
+    /// The consensus protocol. `PBFT` tolerates failed or malicious sealers (validators) as long as they are fewer than
+    /// a third. `Aura` has the same tolerance and produces blocks at a fixed interval. `Raft` tolerates the crash of
+    /// any minority, but no malicious sealer.
     #[serde(default, rename = "type")]
     pub kind: ConsensusType,
     /// The maximum number of transactions in a block.
     #[serde(default = "max_transactions")]
     #[schemars(range(min = 1, max = 100_000))]
     pub max_transactions: i32,
-    /// The timeout of the first round, such as `3s`; from 100 ms to 60 s.
+    /// The timeout of the first consensus round for a block, such as `3s`; from 100 ms to 60 s.
     #[serde(default = "timeout")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub timeout: String,
-    /// The idle time after which an empty block is sealed, such as `10s`. If unset, blocks are sealed only on demand. Not for Aura.
+    /// The idle time after which an empty block is produced, such as `10s`. If unset, blocks are produced only when
+    /// there are transactions. Not allowed with Aura.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub heartbeat: Option<String>,
-    /// The time between two blocks of Aura, such as `2s`; from 100 ms to 10 s. Required for Aura, and only for it.
+    /// The time between two blocks with Aura, such as `2s`; from 100 ms to 10 s. Required with Aura, and not allowed
+    /// otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub step_duration: Option<String>,
@@ -257,7 +271,7 @@ pub enum ConsensusType {
     /// Practical Byzantine fault tolerance: fewer than a third of the sealers may be faulty or malicious.
     #[default]
     PBFT,
-    /// Any minority of the sealers may stop, and none may lie.
+    /// Crash fault tolerance: any minority of the sealers may fail, but none may be malicious.
     Raft,
     /// Authority round: the sealers make a block in turn, one in every step. Quorum and finality are PBFT's.
     Aura,
@@ -266,10 +280,10 @@ pub enum ConsensusType {
 /// How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`).
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum StateType {
-    /// A digest of each block's changes, chained.
+    /// The state root is a hash chain over the state changes of each block.
     #[default]
     Storage,
-    /// The Ethereum trie, with `eth_getProof`.
+    /// The state root is that of Ethereum's Merkle Patricia trie, which enables `eth_getProof`.
     MPT,
 }
 
@@ -299,7 +313,7 @@ pub enum Predeploy {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisCommittee {
-    /// The agencies that vote.
+    /// The agencies on the committee, each with its voting weight.
     #[schemars(length(min = 1, max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub seats: Vec<GenesisSeat>,
@@ -334,22 +348,22 @@ const fn weight() -> i32 {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Agreed {
-    /// Roles of nodes.
+    /// The desired roles of nodes. Use an entry to add a node to the group, change its role or remove it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["node".to_string()]))]
     pub members: Vec<AgreedMember>,
-    /// Weights of committee seats.
+    /// The desired voting weights of agencies on the committee. Use an entry to add, change or remove a seat.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub committee: Vec<AgreedSeat>,
-    /// System configuration.
+    /// The desired values of the group's on-chain settings, such as `tx_count_limit`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["key".to_string()]))]
     pub system_config: Vec<AgreedSetting>,
-    /// The permissions to read, send and deploy.
+    /// The desired access control: who may read, send transactions and deploy contracts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 3))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
@@ -363,12 +377,14 @@ pub struct AgreedMember {
     /// The name of the Node in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub node: String,
-    /// The desired role of the node in the group.
+    /// The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
+    /// ledger, and a `Free` node is not a member of the group.
     pub role: MemberRole,
-    /// The sequence number of this change: one more than the chain's count of changes to this node.
+    /// The number of this change: the count of changes that the chain has applied to this node, plus one. The first
+    /// change has the number 1.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
-    /// Skips the liveness checks. Always requires a person's approval.
+    /// Skips the liveness checks that protect the group's quorum. A forced change always requires a person's approval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
 }
@@ -394,7 +410,8 @@ pub struct AgreedSeat {
     /// The voting weight; 0 removes the seat.
     #[schemars(range(min = 0, max = 1_000_000))]
     pub weight: i32,
-    /// The sequence number of this change: one more than the chain's count of changes to the same subject.
+    /// The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+    /// change has the number 1.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
@@ -409,7 +426,8 @@ pub struct AgreedSetting {
     /// The desired value of the setting, as a string.
     #[schemars(length(min = 1, max = 64))]
     pub value: String,
-    /// The sequence number of this change: one more than the chain's count of changes to the same subject.
+    /// The number of this change: the count of changes that the chain has applied to this key, plus one. The first
+    /// change has the number 1.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
@@ -418,22 +436,26 @@ pub struct AgreedSetting {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupLocal {
-    /// Settings of `group.N.ini` for every local node, as `section.key: value`, such as `tx_pool.limit: "150000"`.
+    /// Settings for the group's configuration file (`group.N.ini`) on every node of this namespace, as `section.key:
+    /// value`, such as `tx_pool.limit: "150000"`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,
-    /// Until this time, local nodes may be restarted even if the group produces no blocks during the restart.
+    /// The end of a maintenance window. Until this time, the operator may restart nodes of this namespace even if the
+    /// group then loses its quorum and produces no blocks during the restart.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "super::timestamp::optional"
     )]
     pub pause_until: Option<Time>,
-    /// One address for clients of JSON-RPC and of the channel: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`.
+    /// Creates the Service `GROUP-rpc`, which gives JSON-RPC clients and FISCO BCOS SDKs a single address for the nodes
+    /// that serve the group. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<GroupService>,
-    /// The contents of a `group.N.checkpoint` file that you trust. It replaces the checkpoint of every local node, even a newer one. Remove
-    /// the field when the nodes are in sync, so that the operator refreshes their checkpoints again.
+    /// A trusted block that every node's ledger must contain, given as the contents of a `group.N.checkpoint` file. It
+    /// replaces the checkpoint of every node in this namespace, even a newer one. Remove the field once the nodes are
+    /// in sync, so that the operator refreshes their checkpoints again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 65536))]
     pub checkpoint: Option<String>,
@@ -446,7 +468,7 @@ pub struct GroupService {
     /// The type of the Service. Defaults to `ClusterIP`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub type_: Option<ServiceType>,
-    /// Further names or IPv4 addresses of the Service, for the certificates of the nodes.
+    /// Additional DNS names or IPv4 addresses of the Service, which are added to the nodes' certificates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 4),
@@ -481,11 +503,12 @@ pub struct GroupService {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupStatus {
-    /// The generation this status was computed from.
+    /// The `metadata.generation` from which the operator computed this status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty; Forked during a fork;
-    /// WellKnownKey if an account of the genesis has a published key, Suspended.
+    /// The conditions of the group. Their types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync and Suspended.
+    /// VotedOut is present while `votedOut` is not empty, Forked during a fork, and WellKnownKey if the private key of
+    /// a genesis account is publicly known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -494,11 +517,11 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 66))]
     pub genesis_hash: Option<String>,
-    /// The nodeIDs of the sealers.
+    /// The nodeIDs (public keys) of the sealers, the validators that propose and vote on blocks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub sealers: Vec<String>,
-    /// The nodeIDs of the observers.
+    /// The nodeIDs (public keys) of the observers, which replicate the ledger without voting on blocks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub observers: Vec<String>,
@@ -510,13 +533,15 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out_by: Vec<String>,
-    /// Whether the group has had an archive node.
+    /// Whether the group has ever had an archive node, which keeps all historical states. The annotation
+    /// `althing.dev/no-archive: "true"` resets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<i32>,
-    /// The permissions in force. Absent in a group that never had any, where everybody may read, send and deploy.
+    /// The current permissions on the chain. Absent if the group never had any, in which case everyone may read, send
+    /// transactions and deploy contracts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 3))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
@@ -531,7 +556,8 @@ pub struct GroupStatus {
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub attestations: Vec<GenesisAttestation>,
-    /// Requests of this namespace's agencies that have no seat, in the form that other namespaces import into the external Agency.
+    /// The signed requests for node roles or a committee seat by this namespace's agencies that cannot vote themselves.
+    /// Other namespaces import them into `spec.external.requests` of the Agency.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]

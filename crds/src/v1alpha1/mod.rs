@@ -1,4 +1,7 @@
-//! `althing.dev/v1alpha1`.
+//! The resource types of the API version `althing.dev/v1alpha1`.
+//!
+//! The doc comments of fields become the descriptions in the CRDs. An optional field of an enum type gets the doc
+//! comment of the enum instead of its own.
 #![expect(
     unreachable_pub,
     reason = "the KubeSchema derive makes a private twin of every struct with its visibility"

@@ -13,7 +13,7 @@ use super::common::{Attestation, DeletionPolicy};
 use super::storage::{NodeEncryption, NodeStorage, NodeStoreStatus};
 use super::template::Template;
 
-/// The four ports of a node, as they are in a cluster.
+/// Expands to a CEL list of a node's four ports, with the Kubernetes default for each port that is not set.
 macro_rules! ports {
     () => {
         "[has(self.p2p) && has(self.p2p.port) ? self.p2p.port : 30300, has(self.rpc) && has(self.rpc.port) ? self.rpc.port : 8545, \
@@ -23,12 +23,14 @@ macro_rules! ports {
 }
 const PORTS_DIFFER: &str = concat!(ports!(), ".all(one, ", ports!(), ".exists_one(other, other == one))");
 
-/// Kubernetes' type has no bounds, and many small entries take ten times their text in the operator's memory.
+/// A CEL rule that limits the number of entries in `spec.resources`. The Kubernetes type has no bounds, and many small
+/// entries take ten times the size of their text in the operator's memory.
 const RESOURCES_ARE_BOUNDED: &str = "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) \
     && (!has(self.resources.requests) || size(self.resources.requests) <= 16) \
     && (!has(self.resources.claims) || size(self.resources.claims) <= 16))";
 
-/// An accepted value is fixed; one that was never accepted can be corrected.
+/// A CEL rule that makes an external node's nodeID immutable once the operator has accepted it. A value that was never
+/// accepted can still be corrected.
 const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.nodeId) \
     || !has(oldSelf.status) || !has(oldSelf.status.nodeId) \
     || oldSelf.spec.external.nodeId.lowerAscii() != oldSelf.status.nodeId.lowerAscii() \
@@ -59,7 +61,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
     printcolumn(name = "Image", type_ = "string", json_path = ".status.image", description = "The image that the node runs", priority = "1"),
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the node's certificate", priority = "1"),
-    printcolumn(name = "Store", type_ = "string", json_path = ".status.store.phase", description = "Whether the ledgers are in a store or on their way", priority = "1"),
+    printcolumn(name = "Store", type_ = "string", json_path = ".status.store.phase", description = "The phase of the migration to or from an external database", priority = "1"),
     printcolumn(name = "Backup", type_ = "date", json_path = ".status.lastBackupTime", description = "Time since the last good backup of all its ledgers", priority = "1"),
     printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "The public key of the node", priority = "1"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
@@ -83,30 +85,32 @@ pub struct NodeSpec {
     /// The name of the Agency in this namespace that owns the node. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The container image. Defaults to the Agency's, else the Consortium's, else the one that the node ran last, else the operator's own
-    /// version. Ignored by `althing up`.
+    /// The container image of the node. If unset, the first of these applies: the Agency's image, the Consortium's
+    /// image, the image that the node last ran, the node image of the operator's version. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Stops the node and keeps its keys and data. It waits for its turn like a restart, unless all sealers of its groups are suspended.
+    /// Stops the node and keeps its keys and data. As in a rolling restart, the operator waits until the node can stop
+    /// without costing a group its quorum, unless all sealers (validators) of its groups are suspended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
     /// Resource requests and limits of the node's container. Without this field it requests `100m` and `256Mi`, and is limited to 2 cores and
     /// `1Gi`; with it, none of these defaults applies. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourceRequirements>,
-    /// Metadata and scheduling of the objects created for the node; overrides the Agency's. A change restarts nodes one at a time. Ignored
-    /// by `althing up`.
+    /// Metadata and scheduling settings of the objects created for the node. They override the Agency's template. A
+    /// change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
-    /// The place of the node's ledgers: a volume, or a database server.
+    /// Where the node keeps its ledgers (on a volume or in an external database), and how much history it keeps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<NodeStorage>,
-    /// Encrypts the ledgers and vote logs on the node's disk. Set it before the first start: a ledger is not converted, and its group halts
-    /// on the node until the field is as before or the ledger is removed.
+    /// Encrypts the ledgers and consensus vote logs on the node's disk. Set it before the first start. An existing
+    /// ledger is not converted: its group halts on this node until you revert the field or remove the ledger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<NodeEncryption>,
-    /// Encrypted backups of the node's ledgers. A node that starts without a ledger restores it from there. Not for a node with a store.
+    /// Enables periodic encrypted backups of the node's ledgers. A node that starts without a ledger restores it from
+    /// the backups. Not available for a node with an external database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<NodeBackup>,
     /// Settings of the connections to other nodes.
@@ -115,7 +119,8 @@ pub struct NodeSpec {
     /// The listener for JSON-RPC over HTTP and WebSocket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rpc: Option<NodeRpc>,
-    /// The port of the channel, which FISCO's SDKs connect to. It always uses TLS and requires a client certificate.
+    /// The listener for the channel protocol, which the SDKs of FISCO BCOS use. It always uses TLS and requires a
+    /// client certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel: Option<NodeListener>,
     /// The listener for metrics and health probes.
@@ -124,22 +129,23 @@ pub struct NodeSpec {
     /// Logging settings of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<NodeLog>,
-    /// Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`,
-    /// `p2p.max_nodes_limit`, `flow_control.*` and `network_security.check_cert_issuer`. A change of any but the last restarts the node in
-    /// its turn.
+    /// Settings for the node's `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The
+    /// allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit`, `flow_control.*` and
+    /// `network_security.check_cert_issuer`. Changing any but the last causes a rolling restart.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,
     /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
-    /// Marks the node as managed outside this namespace, and holds its public data.
+    /// The public data of a node that runs outside this namespace, usually imported from its agency's bundle. If this
+    /// field is set, the operator creates no keys and no pod for the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalNode>,
 }
 
 impl NodeSpec {
-    /// A node of this agency with every default.
+    /// Returns the spec of a node of `agency` with all optional fields unset.
     pub fn of(agency: impl Into<String>) -> Self {
         Self {
             agency: agency.into(),
@@ -185,7 +191,8 @@ pub struct NodeP2p {
         regex(pattern = "^(\\[[0-9a-fA-F:.]+\\]|[A-Za-z0-9.-]+):[0-9]{1,5}$")
     )]
     pub advertise: Option<String>,
-    /// The nodeIDs of peers that are refused. A sealer of one of this node's groups is let in all the same, until a vote has removed it.
+    /// The nodeIDs (public keys) of peers whose connections are refused. A sealer (validator) of one of this node's
+    /// groups is still accepted until a vote has removed it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$")))]
     #[x_kube(merge_strategy = ListMerge::Set)]
@@ -292,7 +299,7 @@ pub struct ExternalNode {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// The agency's signature over this data.
+    /// The signature with which the agency vouches for the node's public data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
 }
@@ -301,10 +308,11 @@ pub struct ExternalNode {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {
-    /// The generation this status was computed from.
+    /// The `metadata.generation` from which the operator computed this status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RestartPending, Suspended, CrashLoop.
+    /// The conditions of the node. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
+    /// RestartPending, Suspended and CrashLoop.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -317,18 +325,20 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub groups: Vec<String>,
-    /// The image of the node's pod, or of its last one, by the name that the operator asked for. For `althing up`: the digest of its program.
+    /// The image of the node's current or most recent pod, as the operator specified it. With `althing up`, the digest
+    /// of the node's executable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub image: Option<String>,
-    /// The image before the last upgrade. The node goes back to it without a canary period.
+    /// The image that the node ran before its last upgrade. A rollback to this image needs no canary period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub previous_image: Option<String>,
-    /// The node's relation to its store. Absent while it has none.
+    /// The state of the node's migration to or from an external database. Absent if the node has no external database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,
-    /// The target of `spec.backup` has every block that the node had at this time, in all its groups.
+    /// The time up to which all of the node's ledgers are backed up: the backup target has every block that the node
+    /// had then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Time>,
     /// The disruption rule that blocks a pending restart or eviction, such as `QuorumFirst`.
@@ -349,7 +359,7 @@ pub struct NodeStatus {
     /// The agency's signature over the node's public data. For an external node, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// For an external node: where its newest facts came from.
+    /// The origin of an external node's newest public data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<super::FactSource>,
 }

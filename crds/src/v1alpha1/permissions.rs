@@ -3,23 +3,27 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The forms of all three permissions. The operator checks which of them a permission takes.
+/// The pattern of an entry in any permission list. The operator checks which forms are valid for a given permission.
 const ENTRY: &str = "^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$";
 
-/// The permissions from block 0 on. Everybody has one that is not given, and an empty list admits nobody.
+/// The initial permissions of a group. A permission that is not set is granted to everyone, and an empty list grants it
+/// to nobody.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisPermissions {
-    /// The clients that nodes answer: `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. A node's administrators always may read.
+    /// The clients that may query the group, each as `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. If unset,
+    /// everyone may. A node's administrators may always read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
     pub read: Option<Vec<String>>,
-    /// The accounts that may send transactions: `account/0x…`, `administrator/0x…`, `agency/NAME` or `everybody`. An administrator, or an
-    /// agency's governance account, keeps a list of further accounts on the chain. Seats always may vote.
+    /// The accounts that may send transactions, each as `account/0x…`, `administrator/0x…`, `agency/NAME` or
+    /// `everybody`. If unset, everyone may. An administrator, or an agency's governance account, can allow further
+    /// accounts in its own list on the chain. Committee members may always vote.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
     pub send: Option<Vec<String>>,
-    /// The accounts that may create contracts, written as for `send`; and as `factory/0x…` the contracts that may do so for any sender.
+    /// The accounts that may deploy contracts, in the same format as `send`. If unset, everyone may. An entry
+    /// `factory/0x…` names a contract that may create contracts for any sender.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
     pub deploy: Option<Vec<String>>,
@@ -29,11 +33,11 @@ pub struct GenesisPermissions {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum PermissionName {
-    /// To ask a node about the group.
+    /// The permission to query a node about the group.
     Read,
-    /// To send transactions.
+    /// The permission to send transactions.
     Send,
-    /// To create contracts.
+    /// The permission to deploy contracts.
     Deploy,
 }
 
@@ -41,12 +45,14 @@ pub enum PermissionName {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedPermission {
-    /// One of the three that a group has.
+    /// The permission to change: `read` (query the group), `send` (send transactions) or `deploy` (create contracts).
     pub permission: PermissionName,
-    /// All of its entries, written as in `genesis.permissions`. They replace the earlier ones; the lists of remaining administrators stay.
+    /// The complete list of those who get the permission, in the format of `spec.genesis.permissions`. It replaces the
+    /// previous list. Administrators that stay on it keep their own lists of accounts.
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
     pub allow: Vec<String>,
-    /// The sequence number of this change: one more than the chain's count of changes to the same permission.
+    /// The number of this change: the count of changes that the chain has applied to this permission, plus one. The
+    /// first change has the number 1.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
@@ -55,11 +61,11 @@ pub struct AgreedPermission {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct PermissionStatus {
-    /// One of the three that a group has.
+    /// The name of the permission: `read` (query the group), `send` (send transactions) or `deploy` (create contracts).
     pub permission: PermissionName,
-    /// Its entries, without the accounts on the lists of administrators.
+    /// The holders of the permission, not including the accounts that administrators have added to their own lists.
     #[schemars(length(max = 128), inner(length(max = 141)))]
     pub allow: Vec<String>,
-    /// The number of its last change; 0 for the genesis.
+    /// The number of the last change to this permission, or 0 if it is unchanged since the genesis.
     pub change: i64,
 }

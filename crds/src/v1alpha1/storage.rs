@@ -1,10 +1,10 @@
-//! The place of a node's ledgers.
+//! The storage settings of a Node: volume, external database, retention and encryption.
 
 use kube_derive::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The place of the node's ledgers: a volume, or a database server (a store) and a disposable copy on the local disk.
+/// Where a node keeps its ledgers: on a volume, or in an external database with a disposable copy on the local disk.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[x_kube(
     validation = Rule::new("!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)")
@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 )]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStorage {
-    /// The size of the volume, such as `20Gi`; `10Gi` by default. It can be increased but not decreased. With a store, the limit of the local
-    /// copy, which applies from the next pod on.
+    /// The size of the volume, such as `20Gi`. Defaults to `10Gi`. It can be increased but not decreased. With an
+    /// external database, it limits the local copy instead, and a change applies when the pod is next recreated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -30,15 +30,18 @@ pub struct NodeStorage {
     /// ledger is copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<StorageEngine>,
-    /// The store. With `RocksDB`, the ledgers move out of it; remove the field when `status.store.phase` is `MovedOut`.
+    /// The connection to the external database. If it is set while `engine` is `RocksDB`, the node migrates its ledgers
+    /// from the database to its volume; remove the field once `status.store.phase` is `MovedOut`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connection: Option<StoreConnection>,
-    /// With a store, the number of newest blocks of each group that the local disk keeps. Defaults to 10000.
+    /// With an external database, the number of most recent blocks of each group that are also kept on the local disk.
+    /// Defaults to 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 16, max = 1_000_000_000))]
     pub local_blocks: Option<i64>,
-    /// How often the store was restored from a backup. Raise it by one before the node uses a restored store: the node then treats its vote
-    /// log as lost. Defaults to 0.
+    /// The number of times that the external database was restored from a backup. Raise it by one before the node uses
+    /// a restored database, so that the node treats its log of consensus votes as lost and does not vote twice.
+    /// Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub restored: Option<i64>,
@@ -46,7 +49,9 @@ pub struct NodeStorage {
     /// retention. Overrides `storage.archive` in the `spec.local.settings` of its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<bool>,
-    /// How much of each ledger's past the node keeps. Defaults to everything. Overrides `retention.*` in the `spec.local.settings` of its groups.
+    /// How much history of each ledger the node keeps; older transactions, receipts and states are pruned. If both
+    /// `blocks` and `days` are set, the longer period applies. By default nothing is pruned. Overrides `retention.*` in
+    /// the `spec.local.settings` of its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
     /// Whether the node indexes the transactions of new blocks by sender and recipient. Overrides `storage.index_accounts` in the
@@ -58,22 +63,24 @@ pub struct NodeStorage {
 /// The blocks whose transactions, receipts and states a node keeps. With both limits, the longer one applies. With neither, it keeps everything.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Retention {
-    /// The number of newest blocks.
+    /// The number of most recent blocks to keep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1_000, max = 1_000_000_000))]
     pub blocks: Option<i64>,
-    /// The days before the newest block.
+    /// The number of days of history to keep, counted back from the newest block.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
-    /// How many members without a retention must have a block before the node drops it. One of the own agency with a store is always enough.
-    /// With 0, blocks may be lost to all members. Defaults to 2.
+    /// The number of non-pruning members that must have a block before this node prunes it. One node of the same agency
+    /// with an external database is always enough. With 0, a block may be lost from all members. Defaults to 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 256))]
     pub copies: Option<i32>,
 }
 
-/// The database in which a node stores its ledgers. Defaults to `RocksDB`.
+/// The database in which a node stores its ledgers: `RocksDB` (the default) on its volume, or an external `PostgreSQL`
+/// or `MongoDB` server. A change causes a rolling restart, and each group is down on this node until its ledger is
+/// copied.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StorageEngine {
     /// RocksDB, one database per group.
@@ -84,16 +91,17 @@ pub enum StorageEngine {
     MongoDB,
 }
 
-/// The Secrets with which a node reaches its store. With `RocksDB`, the ledgers move out of that store.
+/// The Secrets with which a node connects to its external database.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(rename_all = "camelCase")]
 pub struct StoreConnection {
-    /// The Secret whose key `uri` holds the address, with user and password. On Kubernetes it needs the label `althing.dev/store-of`, whose
-    /// value is the name of the Node. `althing up` reads it from the manifests. An optional key `client.pem` holds a client certificate and its key.
+    /// The name of the Secret whose key `uri` holds the database's connection URI, including user and password. The
+    /// optional key `client.pem` holds a client certificate and its private key. On Kubernetes the Secret needs the
+    /// label `althing.dev/store-of`, whose value is the name of the Node. `althing up` reads it from the manifests.
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: String,
-    /// The Secret whose key `ca.crt` holds the certificates against which the server's is verified. Defaults to `secretName`, which need not
-    /// have that key.
+    /// The name of the Secret whose key `ca.crt` holds the CA certificates for verifying the database server. Defaults
+    /// to `secretName`, in which `ca.crt` is optional.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub ca_secret_name: Option<String>,
@@ -103,30 +111,34 @@ pub struct StoreConnection {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeEncryption {
-    /// The Secret with the wrapping key: either `key`, 64 hex digits, and during a rotation `previous`; or `vault`, the URL of a transit
-    /// key, with `token` and optionally `ca.crt`. On Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the
-    /// Node or of its Agency. `althing up` reads it from the manifests.
+    /// The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
+    /// rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
+    /// Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
+    /// `althing up` reads it from the manifests.
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: String,
 }
 
-/// The node's relation to its store. It is kept while the node does not answer.
+/// The state of a node's migration to or from an external database. The last known state is kept while the node is
+/// unreachable.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeStoreStatus {
-    /// The engine of the store, if the operator has seen it.
+    /// The engine of the external database, if the operator has observed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<StorageEngine>,
     pub phase: StorePhase,
 }
 
-/// `MovingIn` and `MovingOut`: both volume and store are needed. `Stored`: the store suffices. `MovedOut`: the volume suffices.
+/// Where the node's ledgers are. During `MovingIn` (to the external database) and `MovingOut` (back to the volume),
+/// both the volume and the database are needed. With `Stored` the database holds everything, and with `MovedOut` the
+/// volume does.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StorePhase {
-    /// The ledgers are copied into the store.
+    /// The ledgers are being copied into the external database.
     MovingIn,
-    /// The store holds the ledger and the vote log of every group.
+    /// The external database holds the ledger and the vote log of every group.
     Stored,
-    /// The ledgers are copied out of the store.
+    /// The ledgers are being copied from the external database to the volume.
     MovingOut,
     /// The volume holds everything again.
     MovedOut,

@@ -1,11 +1,12 @@
-//! Metadata and placement of the objects that the operator makes.
+//! Metadata and scheduling settings of the Kubernetes objects that the operator creates.
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Metadata and placement. An Agency inherits its Consortium's and a Node its Agency's: maps are merged, other fields are replaced.
+/// Metadata and scheduling settings of created objects. An Agency inherits its Consortium's template, and a Node its
+/// Agency's. Maps are merged, and other fields are replaced.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Template {
@@ -17,11 +18,11 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub annotations: BTreeMap<String, String>,
-    /// Labels that the machine of a pod must have.
+    /// The node selector of the pods: labels that a Kubernetes node must have to run them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub node_selector: BTreeMap<String, String>,
-    /// Taints of machines that pods tolerate.
+    /// The tolerations of the pods, as in a pod spec.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub tolerations: Option<Vec<Toleration>>,
@@ -36,22 +37,25 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8))]
     pub image_pull_secrets: Option<Vec<PullSecret>>,
-    /// Where two sealers of one group must not be together. A pod that finds no such place stays pending. Defaults to `Preferred`.
+    /// The anti-affinity between the pods of a group's sealers. Defaults to `Preferred`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealers_apart: Option<Apart>,
-    /// If set, even to `{}`, pods may reach only DNS, their peers, their stores and what `allow` lists. A change restarts no node.
+    /// Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
+    /// their external databases and the destinations in `allow`. A change restarts no node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub egress: Option<Egress>,
 }
 
-/// How far apart the sealers of a group stand.
+/// The anti-affinity between the pods of a group's sealers (validators). `Preferred`, the default, spreads them over
+/// Kubernetes nodes and zones where possible. `Machines` requires different Kubernetes nodes, and `Zones` different
+/// zones; a pod that cannot be scheduled that way stays pending.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Apart {
-    /// On different machines and in different zones, where the scheduler has the choice.
+    /// Sealers run on different machines and in different zones where the scheduler has a choice.
     Preferred,
-    /// On different machines.
+    /// Sealers must run on different machines.
     Machines,
-    /// In different zones.
+    /// Sealers must run in different zones.
     Zones,
 }
 
@@ -59,29 +63,31 @@ pub enum Apart {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Egress {
-    /// The networks in which peers and stores outside the cluster are, such as `192.0.2.0/24`. If empty, their ports are open to every address.
+    /// The CIDR ranges of the peers and databases outside the cluster, such as `192.0.2.0/24`. If empty, pods may
+    /// connect to their ports at any address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 4, max = 43)))]
     pub networks: Vec<String>,
-    /// Further destinations.
+    /// Additional destinations to which pods may connect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub allow: Vec<EgressRule>,
 }
 
-/// A destination. At least one field is required.
+/// A destination to which pods may connect. At least one field is required.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct EgressRule {
-    /// A network, such as `192.0.2.0/24` or `2001:db8::/32`.
+    /// The destination's CIDR range, such as `192.0.2.0/24` or `2001:db8::/32`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 4, max = 43))]
     pub network: Option<String>,
-    /// A namespace, for all of its pods. With neither this nor `network`, the port is open to every address.
+    /// A namespace, all of whose pods may be reached. If neither this field nor `network` is set, `port` is allowed at
+    /// any address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
     pub namespace: Option<String>,
-    /// A TCP port. If unset, all ports and protocols.
+    /// The destination's TCP port. If unset, all ports and protocols are allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
@@ -95,7 +101,8 @@ pub struct Toleration {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 317))]
     pub key: Option<String>,
-    /// `Equal` (the default) or `Exists`, which takes no value.
+    /// How the taint is matched: `Equal` (the default) compares its value, and `Exists` matches any value and requires
+    /// `value` to be unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 6), regex(pattern = "^(Equal|Exists)$"))]
     pub operator: Option<String>,
@@ -103,7 +110,7 @@ pub struct Toleration {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub value: Option<String>,
-    /// `NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches.
+    /// The taint effect to tolerate: `NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16), regex(pattern = "^(NoSchedule|PreferNoSchedule|NoExecute)$"))]
     pub effect: Option<String>,
