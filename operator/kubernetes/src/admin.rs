@@ -1,6 +1,7 @@
-//! `/livez`, `/readyz`, `/metrics`.
+//! The operator's HTTP server for health probes and metrics: `/livez`, `/readyz` and `/metrics`.
 //!
-//! Without an enforced NetworkPolicy every pod reaches this port, so connections are limited in number, bytes and time (ADR 0050).
+//! Unless a NetworkPolicy is enforced, every pod in the cluster can reach this port. The server therefore limits the
+//! number of connections, the size of their headers and their duration (ADR 0050).
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -24,27 +25,34 @@ use tokio::sync::{Mutex, OnceCell, Semaphore};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-/// Per address and not in total, so that a flood cannot shut out the kubelet's probes.
+/// The maximum number of open connections from one IP address. There is no total limit, so that a flood of connections
+/// cannot shut out the kubelet's probes.
 const CONNECTIONS_PER_ADDRESS: usize = 8;
-/// Enough for a bearer token.
+/// The maximum size of a request's headers, which leaves room for a bearer token.
 const HEADER_BYTES_MAX: usize = 16 << 10;
-/// Prometheus's default scrape timeout.
+/// How long a connection may stay open. This equals Prometheus's default scrape timeout.
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The earliest time at which the metrics are encoded again.
+/// The earliest time at which the next `/metrics` request may be served. All connections share it, which limits the CPU
+/// time spent on scrapes.
 type NextScrape = Arc<Mutex<Instant>>;
 
-/// The state served on the admin port.
+/// The HTTP server for the operator's health probes and metrics.
 #[derive(Clone, Debug)]
 pub struct AdminServer {
-    /// Everything counted.
+    /// The metrics that `/metrics` exports.
     pub registry: Arc<Registry>,
-    /// Watches without a first list; unset while this replica waits for the Lease.
+    /// The number of watches that have not finished their initial list. It is unset while this replica waits to become
+    /// the leader.
     pub outstanding: Arc<OnceCell<Arc<AtomicUsize>>>,
 }
 
 impl AdminServer {
-    /// Serves until `stop`.
+    /// Starts serving on `address` in a background task that runs until `stop` is cancelled. Returns the bound address.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address cannot be bound.
     pub async fn serve(self, address: SocketAddr, stop: CancellationToken) -> anyhow::Result<SocketAddr> {
         self.serve_with_timeout(address, CONNECTION_TIMEOUT, stop).await
     }
@@ -73,7 +81,7 @@ impl AdminServer {
     }
 }
 
-/// Serves one request per connection. `axum::serve` has no settings for limits.
+/// Accepts connections and serves one request on each. This replaces `axum::serve`, which cannot limit connections.
 async fn accept(mut listener: TcpListener, router: Router, timeout: Duration) {
     let mut slots = HashMap::<IpAddr, Arc<Semaphore>>::new();
     let mut http = http1::Builder::new();
@@ -96,8 +104,10 @@ async fn accept(mut listener: TcpListener, router: Router, timeout: Duration) {
     }
 }
 
-/// A replica that waits for the Lease is ready: it is ready to take over. One that leads is ready once every watch has had its
-/// first list, which also proves that the definitions are established and the Roles suffice.
+/// Handles `/readyz`.
+///
+/// A standby replica is always ready. The leader is ready once every watch has finished its initial list, which also
+/// shows that the CRDs are installed and that the operator's Roles are sufficient.
 async fn ready(State(admin): State<AdminServer>) -> Response {
     let outstanding = admin.outstanding.get().map_or(0, |count| count.load(Ordering::Acquire));
     match outstanding {
@@ -116,7 +126,7 @@ async fn metrics(State(admin): State<AdminServer>, Extension(next): Extension<Ne
     let started = Instant::now();
     let mut text = String::new();
     let encoded = prometheus_client::encoding::text::encode(&mut text, &admin.registry);
-    // All scrapes together get a quarter of one worker.
+    // Limit all scrapes together to a quarter of one worker thread's time.
     *next = started + 4 * started.elapsed();
     match encoded {
         Ok(()) => {

@@ -1,4 +1,5 @@
-//! Children: the objects that are made for a manifest, as bodies ready for server-side apply.
+//! Describes and builds *children*: the Kubernetes objects that the operator generates for a manifest, which is their
+//! *owner*. Each child holds a complete body for server-side apply.
 
 use std::collections::BTreeMap;
 
@@ -12,29 +13,31 @@ use serde_json::{Map, Value, json};
 
 use crate::names;
 
-/// The kinds of children, in the order they are applied: what a pod needs comes before what makes pods.
+/// The kinds of Kubernetes objects that the operator generates, in the order in which they are applied. Everything that
+/// a pod needs comes before its StatefulSet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum ChildKind {
-    /// The identity of a pod.
+    /// The service account that a node's or agent's pod runs as.
     ServiceAccount,
-    /// A name on the network.
+    /// A stable network address for a node or a group.
     Service,
-    /// Certificates. Private keys are Secrets too, but never children: they are made once and not lowered.
+    /// A Secret with certificates. Private keys have separate Secrets, which are created once and never regenerated
+    /// from the plan.
     Secret,
-    /// Public files; a genesis.
+    /// A ConfigMap with configuration files, or with a record such as a group's genesis.
     ConfigMap,
-    /// A node's volume.
+    /// The claim for a node's data volume.
     PersistentVolumeClaim,
     /// Restricts the traffic to a node.
     NetworkPolicy,
-    /// Whether a node's pod may be evicted.
+    /// Controls whether a node's pod may be evicted.
     PodDisruptionBudget,
-    /// A node's pod.
+    /// Runs the single pod of a node or bridge agent.
     StatefulSet,
 }
 
 impl ChildKind {
-    /// Every kind, in the order of application.
+    /// All kinds of generated objects, in the order in which they are applied.
     pub const ALL: [Self; 8] = [
         Self::ServiceAccount,
         Self::Service,
@@ -46,7 +49,7 @@ impl ChildKind {
         Self::StatefulSet,
     ];
 
-    /// The API group; empty for the core group.
+    /// Returns the kind's API group, which is empty for the core group.
     pub const fn group(self) -> &'static str {
         match self {
             Self::NetworkPolicy => "networking.k8s.io",
@@ -56,12 +59,12 @@ impl ChildKind {
         }
     }
 
-    /// The API version within the group.
+    /// Returns the kind's version within its API group.
     pub const fn version(self) -> &'static str {
         "v1"
     }
 
-    /// `group/version`, or the version alone in the core group.
+    /// Returns the value of the `apiVersion` field: `group/version`, or only the version for the core group.
     pub const fn api_version(self) -> &'static str {
         match self {
             Self::NetworkPolicy => "networking.k8s.io/v1",
@@ -71,7 +74,7 @@ impl ChildKind {
         }
     }
 
-    /// The kind as manifests write it.
+    /// Returns the value of the `kind` field, such as `StatefulSet`.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::ServiceAccount => "ServiceAccount",
@@ -85,7 +88,7 @@ impl ChildKind {
         }
     }
 
-    /// The plural in URLs and roles.
+    /// Returns the plural resource name that URLs and RBAC roles use.
     pub const fn plural(self) -> &'static str {
         match self {
             Self::ServiceAccount => "serviceaccounts",
@@ -106,15 +109,15 @@ impl std::fmt::Display for ChildKind {
     }
 }
 
-/// The object a child belongs to.
+/// The manifest for which a Kubernetes object is generated.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Owner {
     pub object: ObjectRef,
-    /// Its uid: an object of the same name made later is another owner.
+    /// The manifest's UID. A manifest that is recreated with the same name is a different owner.
     pub uid: String,
 }
 
-/// A child as it should be.
+/// The desired state of a Kubernetes object that the operator generates for a manifest.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Child {
     pub kind: ChildKind,
@@ -125,44 +128,47 @@ pub struct Child {
 }
 
 impl Child {
-    /// `Kind/name`.
+    /// Returns the kind and name, which identify the object within its namespace.
     pub fn at(&self) -> (ChildKind, &str) {
         (self.kind, &self.name)
     }
 }
 
-/// Whether a child is deleted with its owner.
+/// Determines whether a generated object is deleted together with its manifest, and whether it is protected from
+/// deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retention {
-    /// Garbage-collected with its owner, which is referenced as controller.
+    /// The object has a controller reference to its manifest, and is garbage-collected with it.
     Owned,
-    /// Not garbage-collected: keys and certificates outlive manifests, so no owner is referenced.
+    /// The object has no owner reference, so it outlives its manifest. This suits keys and certificates.
     Unowned,
-    /// Not garbage-collected, and irreplaceable: the API server refuses its deletion until a person allows it.
+    /// The object is irreplaceable and outlives its manifest. An admission policy rejects its deletion until a user
+    /// allows it.
     Protected,
-    /// Garbage-collected with its owner, and protected from any other deletion.
+    /// The object is garbage-collected with its manifest, and protected from any other deletion.
     OwnedAndProtected,
 }
 
-/// The metadata shared by all children of one owner.
+/// Builds the Kubernetes objects of one manifest, with the labels, annotations and owner reference that they share.
 #[derive(Clone, Debug)]
 pub struct ChildBuilder<'a> {
     pub namespace: &'a Namespace,
     pub owner: Owner,
-    /// The consortium that the owner's manifest names, whether it is there yet or not.
+    /// The consortium that the owning manifest belongs to. That Consortium need not exist yet.
     pub consortium: Option<ConsortiumName>,
-    /// The owner's `spec.template`, with all that it inherits.
+    /// The owning manifest's `spec.template`, merged with the templates that it inherits.
     pub template: Template,
 }
 
 impl<'a> ChildBuilder<'a> {
-    /// `None` if the object does not exist.
+    /// Creates a builder for the objects of the manifest `object`. Returns `None` if the manifest does not exist or has
+    /// no UID.
     pub fn of(manifests: &'a NamespaceManifests, object: &ObjectRef) -> Option<Self> {
         Some(Self {
             namespace: &manifests.namespace,
             owner: Owner {
                 object: object.clone(),
-                // An object of an API server has a uid; one without owns nothing, and is refused there.
+                // Every stored object has a UID, and the API server rejects an owner reference without one.
                 uid: manifests.metadata(object)?.uid.clone()?,
             },
             consortium: manifests.consortium_of(object),
@@ -170,7 +176,8 @@ impl<'a> ChildBuilder<'a> {
         })
     }
 
-    /// The labels and the annotations that come from the template.
+    /// Returns the labels and the annotations that generated objects inherit from `spec.template`. An extra annotation
+    /// lists their keys, so that they can be removed when the template drops them.
     pub fn inherited(&self) -> (BTreeMap<String, String>, BTreeMap<String, String>) {
         let labels = self.template.labels.clone();
         let mut annotations = self.template.annotations.clone();
@@ -182,7 +189,8 @@ impl<'a> ChildBuilder<'a> {
         (labels, annotations)
     }
 
-    /// `metadata` of a child of this owner.
+    /// Builds the `metadata` of a generated object: name, namespace, labels, annotations and, if `retention` requires
+    /// it, the owner reference.
     pub fn metadata(&self, name: &str, retention: Retention, annotations: &BTreeMap<String, String>) -> Value {
         let (mut labels, mut inherited) = self.inherited();
         labels.extend(names::labels(&self.owner.object, self.consortium.as_ref()));
@@ -207,7 +215,8 @@ impl<'a> ChildBuilder<'a> {
         metadata
     }
 
-    /// The reference to the owner. Never blocks the owner's deletion: a namespace must always be able to go.
+    /// Builds the controller reference to the owning manifest. It never blocks the owner's deletion, because it must
+    /// always be possible to delete a namespace.
     pub fn reference(&self) -> Value {
         let object = &self.owner.object;
         json!({
@@ -220,12 +229,14 @@ impl<'a> ChildBuilder<'a> {
         })
     }
 
-    /// A child without annotations. `content` holds the fields beside `metadata`: `spec`, `data` and the like.
+    /// Builds a generated object that has only the inherited annotations. `content` holds the top-level fields other
+    /// than `metadata`, such as `spec` or `data`.
     pub fn child(&self, kind: ChildKind, name: String, retention: Retention, content: Map<String, Value>) -> Child {
         self.annotated(kind, name, retention, &BTreeMap::new(), content)
     }
 
-    /// A child with annotations.
+    /// Builds a generated object with `annotations` in addition to the inherited ones. `content` holds the top-level
+    /// fields other than `metadata`, such as `spec` or `data`.
     pub fn annotated(
         &self,
         kind: ChildKind,

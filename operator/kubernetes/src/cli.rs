@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use althing_operator::plan::disruption::CANARY_SECONDS;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
-/// The Althing operator: manifests of consortiums, agencies, groups, nodes and bridges become running ledgers.
+/// The Althing operator runs ledgers on Kubernetes from Consortium, Agency, Group, Node and Bridge manifests.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "althing-operator", version)]
 pub struct Cli {
@@ -21,47 +21,51 @@ pub enum Command {
     Run(RunArguments),
 }
 
-/// How it runs.
+/// The options of `althing-operator run`.
 #[derive(Clone, Debug, Args)]
 pub struct RunArguments {
-    /// The namespaces to watch, separated by commas; all of the cluster when there is none.
+    /// The namespaces to watch, separated by commas. By default, all namespaces are watched.
     #[arg(long, env = "ALTHING_WATCH_NAMESPACES", value_delimiter = ',')]
     pub watch_namespaces: Vec<String>,
-    /// The image of nodes whose manifest names none, and that have not run with another before.
+    /// The default image for new nodes. A node that has already run keeps its image until its manifest names another.
     #[arg(long, env = "ALTHING_NODE_IMAGE", default_value = concat!("localhost/althing/node:", env!("CARGO_PKG_VERSION")))]
     pub node_image: String,
-    /// Further images that nodes may run, separated by commas; a `*` at the end matches any rest. The repository of the node image is
-    /// always allowed.
+    /// Additional images that nodes may run, separated by commas. A trailing `*` matches any suffix. The repository of
+    /// the default node image is always allowed.
     #[arg(long, env = "ALTHING_ALLOWED_IMAGES", value_delimiter = ',')]
     pub allowed_images: Vec<String>,
-    /// The image of the agents of bridges. They follow a change of it at once, because they keep no state.
+    /// The image of bridge agents. A change applies to all agents at once, because they keep no state.
     #[arg(long, env = "ALTHING_BRIDGE_IMAGE", default_value = concat!("localhost/althing/bridge:", env!("CARGO_PKG_VERSION")))]
     pub bridge_image: String,
-    /// Seconds for which one node runs a new image before a second gets it. With 0, an upgrade does not stop at a restart either.
+    /// How many seconds one canary node runs a new image before a second node gets it. With 0, an upgrade also
+    /// continues if the canary restarts.
     #[arg(long, env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
     pub canary_seconds: u32,
-    /// Mebibytes of JSON that the watched objects of one namespace may have. A namespace with more is not reconciled.
+    /// The memory budget for the watched objects of one namespace, in MiB of JSON. A namespace that exceeds it is not
+    /// reconciled.
     #[arg(long, env = "ALTHING_NAMESPACE_MIB", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..))]
     pub namespace_mib: u16,
     /// The DNS domain of the cluster.
     #[arg(long, env = "ALTHING_CLUSTER_DOMAIN", default_value = "cluster.local")]
     pub cluster_domain: String,
-    /// Leave the user and group ids of pods to the platform, as OpenShift demands.
+    /// Let the platform assign the user and group IDs of pods, as OpenShift requires.
     #[arg(long, env = "ALTHING_ASSIGNED_IDS", default_value_t = false, action = clap::ArgAction::Set)]
     pub assigned_ids: bool,
-    /// Where /livez, /readyz and /metrics are served.
+    /// The address on which /livez, /readyz and /metrics are served.
     #[arg(long, env = "ALTHING_LISTEN", default_value = "[::]:8080")]
     pub listen: SocketAddr,
-    /// Work only while holding the Lease `althing-operator`, so that several replicas may run.
+    /// Reconcile only while holding the Lease `althing-operator`, so that several replicas can run.
     #[arg(long, env = "ALTHING_LEADER_ELECTION", default_value_t = true, action = clap::ArgAction::Set)]
     pub leader_election: bool,
-    /// Watch the cluster's machines, so that a drain opens the disruption budgets of the nodes on a cordoned one.
+    /// Watch the cluster's machines, so that ledger nodes on a cordoned machine can be evicted one at a time during a
+    /// drain.
     #[arg(long, env = "ALTHING_WATCH_MACHINES", default_value_t = false, action = clap::ArgAction::Set)]
     pub watch_machines: bool,
-    /// The namespace of the operator: its Lease is there, and the NetworkPolicies of nodes admit it from there.
+    /// The namespace in which the operator runs. It holds the Lease, and the NetworkPolicies of nodes admit the
+    /// operator from it.
     #[arg(long, env = "POD_NAMESPACE", default_value = "default")]
     pub pod_namespace: String,
-    /// The name of this replica.
+    /// The name of this operator replica in the leader election and in events.
     #[arg(long, env = "POD_NAME", default_value = "althing-operator")]
     pub pod_name: String,
     /// The number of namespaces reconciled concurrently, plus one slot for namespaces that reconcile quickly. Memory use grows with it.
@@ -73,22 +77,23 @@ pub struct RunArguments {
     /// Log filter: a level, or `tracing` directives such as `info,althing_kubernetes=debug`.
     #[arg(long, env = "ALTHING_LOG", default_value = "info")]
     pub log: String,
-    /// The form of log lines.
+    /// The format of log lines.
     #[arg(long, env = "ALTHING_LOG_FORMAT", value_enum, default_value_t = LogFormat::Text)]
     pub log_format: LogFormat,
 }
 
-/// The form of log lines.
+/// The format of log lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
     /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
 impl RunArguments {
-    /// The patterns of the images that nodes may run; never empty.
+    /// Returns the patterns of the images that nodes may run. They always include the repository of the default node
+    /// image.
     pub fn images(&self) -> Vec<String> {
         let name = self.node_image.split('@').next().unwrap_or_default();
         // A colon before the last slash is that of a registry's port.
@@ -105,7 +110,8 @@ impl RunArguments {
             .collect()
     }
 
-    /// The namespaces without empty entries: an empty environment variable is no namespace.
+    /// Returns the namespaces to watch, sorted and without duplicates. Empty names are dropped, so an empty environment
+    /// variable selects the whole cluster.
     pub fn namespaces(&self) -> Vec<String> {
         let mut list: Vec<String> = self
             .watch_namespaces

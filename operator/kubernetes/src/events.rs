@@ -1,4 +1,5 @@
-//! Events: one for each transition of a condition that people wait for, none for anything that stays.
+//! Publishes Kubernetes Events on manifests: when an important condition changes, when a node is restarted, and when a
+//! namespace is not reconciled. An unchanged condition produces no Event.
 
 use std::time::Duration;
 
@@ -10,12 +11,12 @@ use tracing::warn;
 
 use crate::names::MANAGER;
 
-/// Characters of an event's note; Kubernetes allows 1,024 bytes.
+/// The maximum length of an Event's note in bytes. Kubernetes allows 1,024.
 const NOTE_BYTES_MAX: usize = 1000;
-/// How long the API server may take to answer.
+/// The timeout for publishing one Event.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Publishes events.
+/// Publishes Kubernetes Events on manifests.
 #[derive(Clone)]
 pub struct Events {
     client: Client,
@@ -29,7 +30,7 @@ impl std::fmt::Debug for Events {
 }
 
 impl Events {
-    /// Events in the name of this replica.
+    /// Creates a publisher whose Events name the operator replica `replica` as their source.
     pub fn new(client: Client, replica: &str) -> Self {
         let reporter = Reporter {
             controller: MANAGER.to_owned(),
@@ -38,8 +39,8 @@ impl Events {
         Self { client, reporter }
     }
 
-    /// Reports what has changed between two statuses of an object. An event that cannot be written is logged and forgotten: the status
-    /// says the same.
+    /// Publishes Events for the conditions that changed between two statuses of a manifest. A failure is only logged,
+    /// because the status has the same information.
     pub async fn publish_transitions(
         &self,
         namespace: &str,
@@ -53,9 +54,11 @@ impl Events {
         }
     }
 
-    /// Within a bounded time: an API server that never answers holds no namespace up.
+    /// Publishes one Event, and logs a failure. A timeout keeps an unresponsive API server from blocking the
+    /// reconciliation.
     async fn publish(&self, event: &Event, reference: &ObjectReference, object: &ObjectRef) {
-        // A recorder counts events of one reason as repetitions and keeps the first note, which may name another node.
+        // Use a new recorder each time. A recorder treats Events with the same reason as repetitions and keeps the
+        // first note, which may name another node.
         let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
         match tokio::time::timeout(TIMEOUT, recorder.publish(event, reference)).await {
             Ok(Ok(())) => {}
@@ -64,7 +67,7 @@ impl Events {
         }
     }
 
-    /// Reports that the object's namespace is not reconciled.
+    /// Publishes a warning Event on `object` that explains why its namespace is not reconciled.
     pub async fn publish_not_reconciled(
         &self,
         namespace: &str,
@@ -83,7 +86,7 @@ impl Events {
         self.publish(&event, &reference(namespace, uid, object), object).await;
     }
 
-    /// Reports that a node is being restarted.
+    /// Publishes an Event that explains why a node is being restarted.
     pub async fn publish_restart(&self, namespace: &str, uid: &str, object: &ObjectRef, why: String) {
         let event = Event {
             type_: EventType::Normal,
@@ -107,7 +110,8 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
     }
 }
 
-/// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
+/// The conditions whose changes are published as Events. `Reconciling` is omitted, because it would repeat `Ready` and
+/// `Stalled`.
 const PUBLISHED_CONDITIONS: [ConditionType; 12] = [
     ConditionType::Ready,
     ConditionType::Stalled,
@@ -123,12 +127,13 @@ const PUBLISHED_CONDITIONS: [ConditionType; 12] = [
     ConditionType::Suspended,
 ];
 
-/// The events of one change.
+/// Returns the Events to publish when a status changes from `before` to `after`. `before` is `None` for a manifest's
+/// first status.
 fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event> {
     let changed = |condition: &&Condition| {
         let old = before.and_then(|before| before.condition(condition.kind));
         match old {
-            // The voters are read after the removal is seen.
+            // Compare messages, because the voters are added to the message only after the removal was first reported.
             Some(old) if condition.kind == ConditionType::VotedOut => old.message != condition.message,
             Some(old) => old.status != condition.status || (is_abnormal(condition) && old.reason != condition.reason),
             // A new object gets events only for faults and for being ready.
@@ -193,7 +198,7 @@ fn event(condition: &Condition) -> Event {
     }
 }
 
-/// At most as many bytes of a text as an event may hold.
+/// Truncates `text` at a character boundary to fit into an Event's note (1,000 bytes).
 pub(crate) fn truncate(text: &str) -> String {
     let mut end = text.len().min(NOTE_BYTES_MAX);
     while !text.is_char_boundary(end) {

@@ -1,4 +1,7 @@
-//! JSON that tenants wrote. Its cost is estimated before it is parsed: a megabyte of small objects takes a hundred in memory.
+//! Parses untrusted JSON within a memory limit.
+//!
+//! A megabyte of small JSON objects can take a hundred megabytes once it is parsed. The parsed size, called the *cost*,
+//! is therefore estimated from the text first.
 
 use std::borrow::Cow;
 use std::marker::PhantomData;
@@ -15,12 +18,14 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::events::truncate;
 
-/// The highest [`cost`] of one text.
+/// The maximum estimated memory ([`cost`]), in bytes, that one JSON text may take once it is parsed.
 pub(crate) const COST_MAX: usize = 8 << 20;
-/// Texts of a higher cost are parsed without blocking other tasks.
+/// The estimated parsed size, in bytes, above which a JSON text is parsed in `block_in_place`, so that it does not hold
+/// up other tasks.
 const INLINE_COST_MAX: usize = 512 << 10;
 
-/// The bytes of a value's strings and keys, and a quarter of what [`cost`] adds for its structure.
+/// Estimates the size of a request body for the rate limiter: the bytes of its strings and keys, plus a quarter of what
+/// [`cost`] adds for its structure.
 pub(crate) fn weight(value: &Value) -> usize {
     match value {
         Value::String(text) => text.len(),
@@ -32,7 +37,8 @@ pub(crate) fn weight(value: &Value) -> usize {
     }
 }
 
-/// Identifies a value that is only compared later. The budget covers one round, so no copy may outlive it.
+/// Returns the hash of a JSON value, to be kept for later comparison instead of a copy. The memory budget does not
+/// cover copies that outlive a round of reconciliation.
 pub(crate) fn digest(value: &Value) -> B256 {
     keccak256(value.to_string())
 }
@@ -46,7 +52,7 @@ pub(crate) enum ParseError {
     Malformed(serde_json::Error),
 }
 
-/// Parses a text whose [`cost`] is within `limit`.
+/// Parses a JSON text. Fails if it is malformed, or if its estimated parsed size ([`cost`]) exceeds `limit` bytes.
 pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, ParseError> {
     let cost = cost(text);
     if cost > limit {
@@ -61,10 +67,10 @@ pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, 
     }
 }
 
-/// An object as the API server sent it, of which only name, namespace, uid and version are read.
+/// A Kubernetes object as raw JSON, of which only the name, namespace, UID and resource version are parsed.
 ///
-/// The API server stores values that `k8s_openapi` refuses, also in metadata, where kube's `DeserializeGuard` does not help. One such
-/// object would fail the list of all namespaces.
+/// The API server stores values that `k8s_openapi` rejects, even in metadata, where kube's `DeserializeGuard` does not
+/// help. If lists were parsed as a whole, one such object would fail the list for all namespaces.
 #[derive(Clone, Debug)]
 pub(crate) struct Unparsed<K> {
     metadata: ObjectMeta,

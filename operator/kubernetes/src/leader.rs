@@ -1,4 +1,5 @@
-//! Leader election by a Lease. A replica that loses it exits, so that no write in progress continues.
+//! Elects the active operator replica with a Kubernetes Lease. A replica that loses the Lease exits, so that no write
+//! in progress continues.
 
 use std::time::Duration;
 
@@ -13,36 +14,38 @@ use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tracing::{info, warn};
 
-/// The name of the Lease.
+/// The name of the Lease that is used for leader election.
 pub const LEASE: &str = "althing-operator";
-/// Seconds a Lease holds without being renewed.
+/// The number of seconds after which the Lease expires unless it is renewed.
 const DURATION_SECONDS: u64 = 15;
-/// Seconds before its end at which it is renewed.
+/// How many seconds before its expiry the leader renews the Lease.
 const GRACE_SECONDS: u64 = 10;
 
-/// Below the five minutes by which certificates are dated back.
+/// The largest tolerated difference between the operator's clock and that of the API server or another replica. It is
+/// below the five minutes by which certificates are backdated.
 const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(4);
 
-/// How often the Lease is read, apart from its renewal.
+/// The interval at which the Lease is checked for deletion, lost permissions or a date in the future. This is
+/// independent of its renewal.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a Lease that could not be read is left alone.
+/// The delay before retrying when the Lease cannot be read at startup.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Whether this replica may act.
+/// This replica's right to act as the only active operator.
 #[derive(Clone)]
 pub enum Leadership {
-    /// There is no election: this is the only replica.
+    /// Leader election is disabled, and this replica is assumed to be the only one.
     NoElection,
-    /// The Lease is held, as far as this replica knows.
+    /// This replica has acquired the Lease. It may lose it later.
     Elected {
         client: Client,
-        /// Where the Lease is.
+        /// The namespace that contains the Lease.
         namespace: String,
-        /// This replica.
+        /// This replica's name as the holder of the Lease.
         identity: String,
-        /// Falls to false when the Lease is lost.
+        /// Whether this replica still holds the Lease.
         held: watch::Receiver<bool>,
-        /// Ends the task that renews the Lease.
+        /// The handle that stops the task which renews the Lease.
         renewal: AbortHandle,
     },
 }
@@ -57,7 +60,12 @@ impl std::fmt::Debug for Leadership {
 }
 
 impl Leadership {
-    /// Waits for the Lease. Errors of the API server are retried, because exiting would lead to a growing crash-loop delay.
+    /// Waits until this replica holds the Lease, and keeps renewing it in the background. API server errors are
+    /// retried, because exiting would lead to a growing crash-loop delay.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the election task ends unexpectedly.
     pub async fn acquire(client: &Client, namespace: &str, identity: &str) -> anyhow::Result<Self> {
         let (held, renewal) = loop {
             let manager = match manager(client, namespace, identity).await {
@@ -99,7 +107,7 @@ impl Leadership {
         })
     }
 
-    /// Returns when the Lease is lost; without an election, never.
+    /// Waits until this replica loses the Lease. Never returns if leader election is disabled.
     pub async fn lost(&self) {
         match self {
             Self::NoElection => std::future::pending().await,
@@ -111,7 +119,11 @@ impl Leadership {
         }
     }
 
-    /// Gives the Lease up after the last write, so that the next replica need not wait for it to expire.
+    /// Releases the Lease, so that the next replica need not wait for it to expire. Call this after the last write.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the Lease cannot be read or updated.
     pub async fn resign(&self) -> anyhow::Result<()> {
         let Self::Elected {
             client,
@@ -137,18 +149,29 @@ impl Leadership {
         Ok(())
     }
 
-    /// Asks the API server whether this replica leads at this moment: before something that two replicas must not both do.
+    /// Verifies with the API server that this replica is still the leader. Call this before an action that two replicas
+    /// must not both take.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the Lease is lost or cannot be read.
     pub async fn confirm(&self) -> anyhow::Result<()> {
         self.held_lease().await.map(drop)
     }
 
-    /// The same, and whether their clocks agree: before something that depends on the date.
+    /// Verifies that this replica is still the leader and that its clock agrees with the API server's. Call this before
+    /// an action that depends on the date, such as issuing a certificate. Without leader election, it checks nothing.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the Lease is lost or cannot be read, or if the clocks differ by more than four minutes.
     pub async fn confirm_clock(&self) -> anyhow::Result<()> {
         let lease = self.held_lease().await?;
         lease.map_or(Ok(()), |lease| check_clock(&lease, Timestamp::now()))
     }
 
-    /// The Lease's metadata, when this replica holds it; none without an election.
+    /// Fetches the Lease and returns its metadata, or `None` if leader election is disabled. Fails unless this replica
+    /// holds the Lease.
     async fn held_lease(&self) -> anyhow::Result<Option<ObjectMeta>> {
         let Self::Elected {
             client,
@@ -178,8 +201,11 @@ impl Leadership {
     }
 }
 
-/// Returns when a Lease that was renewed by a clock far ahead is so no more. The election would sleep until that date, so it has to begin anew.
-/// Such a Lease is released once it has stayed unchanged for its duration.
+/// Watches for a Lease whose renewal time lies far in the future, and releases it once it has gone unrenewed for the
+/// lease duration.
+///
+/// Returns only after such a Lease was released or corrected. The caller must then restart the election, which would
+/// otherwise sleep until that future time.
 async fn release_future_lease(api: Api<Lease>) {
     let duration = Duration::from_secs(DURATION_SECONDS);
     let mut seen = None;
@@ -206,7 +232,8 @@ async fn release_future_lease(api: Api<Lease>) {
     }
 }
 
-/// The API server stamps each renewal of the Lease with its own time, which is then a few seconds old.
+/// Fails if `now` differs from the API server's clock by more than `CLOCK_SKEW_MAX`. The server's time comes from the
+/// Lease's managed fields, which it stamps at each renewal, so it is a few seconds old.
 fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
     let stamps = lease
         .managed_fields
@@ -225,9 +252,11 @@ fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
     }
 }
 
-/// Recreates the Lease if it is deleted while this replica leads: the renewal task can only update it.
+/// Monitors the Lease while this replica leads, and recreates it if it is deleted, because the renewal task can only
+/// update it.
 ///
-/// Ends the election when the right to the Lease is gone, which the renewal only logs. An unreachable API server accepts no write either.
+/// Gives up the leadership if the permission to read the Lease is revoked, which the renewal task would only log. An
+/// unreachable API server needs no such action, because it accepts no writes either.
 async fn monitor_lease(
     client: Client,
     namespace: String,
@@ -281,7 +310,8 @@ async fn manager(client: &Client, namespace: &str, identity: &str) -> Result<Lea
         .await
 }
 
-/// The API server's own sentence where it has one: the library's repeats it thrice.
+/// Returns a short message for a Lease error. It prefers the API server's own message, which the library's text repeats
+/// three times.
 fn describe_error(error: &LeaseManagerError) -> String {
     match error {
         LeaseManagerError::KubeError(kube::Error::Api(status)) => status.message.clone(),

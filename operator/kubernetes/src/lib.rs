@@ -1,13 +1,51 @@
-//! The Kubernetes edge: a plan becomes objects of the API server.
+//! The Althing operator for Kubernetes, and its program `althing-operator`.
+//!
+//! The crate `althing-operator` computes a *plan* from manifests and observations, without I/O. This crate gathers that
+//! input from a cluster and applies the plan to it. One pass through this diagram *reconciles* a namespace:
 //!
 //! ```text
-//! watch ─▶ cache ─▶ observe ─▶ plan_namespace ─▶ lower ─▶ diff ─▶ apply ─▶ status
-//!  io       │        pure       althing-operator   pure     pure     io       io
-//! nodes ─▶ node_client ┘                                             └─▶ back into the cache
+//! API server ─▶ cache ───────┬─▶ observe ─▶ plan ─▶ lower ─▶ diff ─▶ apply ─▶ API server, and back into the cache
+//! nodes ──────▶ node_client ─┘   └──────────── no I/O ──────────┘
 //! ```
 //!
-//! One driver works through namespaces, because a namespace is a trust domain: everything a decision needs (whose seat, which
-//! quorum, whose turn) is in it, and nothing outside of it may matter.
+//! The unit of work is a whole namespace, because a namespace is a trust boundary. It contains everything that a
+//! decision needs, such as committee seats, quorums and the order of restarts, and other namespaces must not affect it.
+//!
+//! # Terms
+//!
+//! - A *manifest* is a Consortium, Agency, Node, Group or Bridge object.
+//! - A *child* is a Kubernetes object that the operator generates for a manifest. To *lower* a plan is to translate it
+//!   into children.
+//! - A *node* is a ledger node. A Kubernetes node is called a *machine*.
+//! - A *tenant* is whoever can write objects in a namespace. Tenants are not trusted, so the memory, time and traffic
+//!   of each namespace are limited.
+//!
+//! # Modules
+//!
+//! Start reading at `driver`, which runs the reconciliations that `queue` schedules. It also retries failures, polls
+//! nodes and replaces pods.
+//!
+//! These modules read the cluster:
+//!
+//! - `cache` watches objects and holds them within a memory budget. Of Secrets, it holds only the metadata.
+//! - `response` and `json` read and parse responses within memory limits.
+//! - `secrets` locates and decodes keys. `secret_cache` caches certificates and public keys.
+//! - `node_client` fetches the status of nodes and bridge agents, reads chain state and submits votes.
+//! - `observe` converts all of this into the planner's input. `placement` adds the addresses, ports and images of
+//!   nodes.
+//!
+//! These modules apply the plan:
+//!
+//! - `lower` builds the desired objects, using `child`, `names` and `settings`.
+//! - `diff` compares them with the existing objects to derive writes, conflicts and deletions.
+//! - `apply` sends the writes at a limited rate, and creates keys and certificates.
+//! - `events` and `metrics` report the results.
+//!
+//! These modules run the process:
+//!
+//! - `program`, `cli`, `run` and `tls_provider` parse the command line and start everything.
+//! - `leader` elects the active replica. `namespace_claim` assigns each namespace to one operator (ADR 0044).
+//! - `admin` serves the health probes and metrics.
 
 pub mod admin;
 pub mod apply;

@@ -1,4 +1,5 @@
-//! The operator as a program. Everything is in the library, so that an image is one more link of it.
+//! The entry point of `althing-operator`. All logic is in the library, so building the program for an image only takes
+//! another link step.
 
 use std::process::ExitCode;
 

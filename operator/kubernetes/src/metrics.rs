@@ -1,4 +1,5 @@
-//! The operator's metrics. Objects appear as labels only where an alert names one: certificates, conditions, blocked disruptions.
+//! The operator's Prometheus metrics. Object names are used as labels only where an alert must name the object, as for
+//! certificates, conditions and blocked restarts.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
@@ -24,7 +25,7 @@ struct ObjectLabels {
     name: String,
 }
 
-/// A condition of an object.
+/// The metric labels that identify one status condition of a manifest.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct ConditionLabels {
     namespace: String,
@@ -50,7 +51,7 @@ struct NodeLabels {
     node: String,
 }
 
-/// A node that waits for its turn.
+/// The metric labels of a node whose restart or eviction is blocked, with the rule that blocks it.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct BlockedLabels {
     namespace: String,
@@ -58,7 +59,7 @@ struct BlockedLabels {
     rule: String,
 }
 
-/// A failed write.
+/// The labels of the reconciliation error counter: what failed, and why.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct ErrorLabels {
     kind: String,
@@ -99,7 +100,7 @@ impl Failure<'_> {
     }
 }
 
-/// Everything the operator counts.
+/// The operator's Prometheus metrics.
 #[derive(Debug)]
 pub struct Metrics {
     expiry: Family<ObjectLabels, Gauge>,
@@ -116,7 +117,8 @@ pub struct Metrics {
     exported: Mutex<HashMap<String, ExportedSeries>>,
 }
 
-/// The label sets a namespace has at present, so that those of objects that are gone are taken away.
+/// The label sets that are currently exported for one namespace. They are tracked so that the series of deleted objects
+/// can be removed.
 #[derive(Debug, Default)]
 struct ExportedSeries {
     expiry: HashSet<ObjectLabels>,
@@ -127,7 +129,7 @@ struct ExportedSeries {
 }
 
 impl Metrics {
-    /// Registers everything.
+    /// Creates all metrics and registers them with the prefix `althing`.
     pub fn register(registry: &mut Registry) -> Self {
         let registry = registry.sub_registry_with_prefix("althing");
         let metrics = Self {
@@ -198,17 +200,17 @@ impl Metrics {
         metrics
     }
 
-    /// This replica leads, or not.
+    /// Records whether this replica is the leader.
     pub fn set_leader(&self, is_leader: bool) {
         self.leader.set(i64::from(is_leader));
     }
 
-    /// Records one reconciliation.
+    /// Records the duration of one reconciliation.
     pub fn record_duration(&self, seconds: f64) {
         self.seconds.observe(seconds);
     }
 
-    /// Returns whether that is a change.
+    /// Records whether a namespace exceeds its memory budget. Returns whether this changed the metric.
     pub fn set_over_budget(&self, namespace: &str, is_over: bool) -> bool {
         let labels = NamespaceLabels {
             namespace: namespace.to_owned(),
@@ -220,12 +222,13 @@ impl Metrics {
         }
     }
 
-    /// A write succeeded.
+    /// Counts a successful write to the API server.
     pub fn count_write(&self) {
         self.writes.inc();
     }
 
-    /// A write failed.
+    /// Counts a failure in `althing_reconcile_errors_total`. Objects that cannot be created because their namespace is
+    /// being deleted are not counted.
     pub fn count_failure(&self, failure: Failure<'_>) {
         // Kubernetes deletes a namespace's objects in any order, so the operator tries to restore some. That needs no alert.
         if let Failure::Step(error) | Failure::Child(_, error) = failure
@@ -236,7 +239,8 @@ impl Metrics {
         self.errors.get_or_create(&failure.labels()).inc();
     }
 
-    /// Replaces the series of a namespace with those of this plan.
+    /// Replaces the metric series of the plan's namespace with the plan's conditions, certificate expiry times, quorums
+    /// and node states.
     pub fn export(&self, plan: &NamespacePlan, observed: &Observed) {
         let namespace = plan.namespace.as_str();
         let mut now = ExportedSeries::default();
@@ -300,7 +304,7 @@ impl Metrics {
         self.replace(namespace, Some(now));
     }
 
-    /// A namespace is empty.
+    /// Removes the metric series of a namespace's manifests, when the namespace is empty or no longer reconciled.
     pub fn forget(&self, namespace: &str) {
         self.replace(namespace, None);
     }

@@ -1,7 +1,8 @@
-//! Names and labels of an object's children.
+//! The names, labels and annotations of the Kubernetes objects that the operator generates.
 //!
-//! Names derive from validated names ([`althing_operator::name`]), so they are DNS labels without further checks. Two owners can still
-//! collide (Node `a-ca` and Agency `a` on the Secret `a-ca-key`): [`crate::diff`] detects that and overwrites neither.
+//! Names derive from validated manifest names ([`althing_operator::name`]), so they need no further checks. Two
+//! manifests can still collide, such as the Node `a-ca` and the Agency `a` on the Secret `a-ca-key`. [`crate::diff`]
+//! detects collisions and overwrites nothing.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -18,136 +19,150 @@ use althing_types::genesis::Cryptography;
 /// The field manager of everything this operator writes.
 pub const MANAGER: &str = "althing-operator";
 
-/// Keys of labels, and their fixed values.
+/// The keys of the labels that the operator sets or reads, and their fixed values.
 pub mod label {
-    /// Set to [`ALTHING`] on every object that the operator creates. Watches select by it.
+    /// The label that is set to [`ALTHING`] on every object that the operator creates. The watches select by it.
     pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-    /// The component of an object: `althing-node`, `althing-agency`, `althing-consortium`, `althing-group` or `althing-bridge`.
+    /// The label that names an object's component: `althing-node`, `althing-agency`, `althing-consortium`,
+    /// `althing-group` or `althing-bridge`.
     pub const NAME: &str = "app.kubernetes.io/name";
-    /// The owner's name.
+    /// The standard instance label, which holds the name of the manifest that an object was generated for.
     pub const INSTANCE: &str = "app.kubernetes.io/instance";
-    /// The consortium.
+    /// The label that names the consortium to which an object belongs.
     pub const PART_OF: &str = "app.kubernetes.io/part-of";
-    /// The owner's kind.
+    /// The label with the kind of the manifest that owns an object.
     pub const KIND: &str = "althing.dev/kind";
-    /// The owner's name.
+    /// The label with the name of the manifest that owns an object.
     pub const OWNER: &str = "althing.dev/owner";
-    /// On pods of nodes: the node.
+    /// The label on a node's pod that holds the node's name.
     pub const NODE: &str = "althing.dev/node";
-    /// On pods of nodes, and on all that is made for a bridge's agent: the agency.
+    /// The label with the agency's name, on a node's pod and on all objects of a bridge agent.
     pub const AGENCY: &str = "althing.dev/agency";
-    /// On pods of nodes, with a group's name behind it: manifests make the node a sealer of the group.
+    /// The prefix of a pod label that ends in a group's name, and shows that the manifests make the node a sealer of
+    /// that group.
     pub const SEALS: &str = "seals.althing.dev/";
-    /// On the pod of a sealer that demands to stand apart: `Machines` or `Zones`.
+    /// The label on a pod that requires a group's sealers to run on separate `Machines` or in separate `Zones`.
     pub const APART: &str = "althing.dev/apart";
-    /// On pods of nodes, with a group's name behind it: the group's Service leads to the pod.
+    /// The prefix of a pod label that ends in a group's name, and makes that group's Service select the pod.
     pub const SERVES: &str = "serves.althing.dev/";
-    /// On pods of applications: `true` lets them reach RPC, channel and metrics of the nodes of their namespace.
+    /// The label that users set to `true` on application pods, to let them reach the RPC, channel and metrics ports of
+    /// the nodes in their namespace.
     pub const CLIENT: &str = "althing.dev/client";
-    /// On a person's Secret with the connection to a store: the Node that may use it.
+    /// The label on a user's database connection Secret that names the Node which may use it.
     pub const STORE_OF: &str = "althing.dev/store-of";
-    /// On any other Secret that a Node names: that Node, or the Agency whose nodes may all use it.
+    /// The label on a user's Secret, such as one for backups or encryption, that names the Node which may use it, or
+    /// the Agency whose nodes may all use it.
     pub const SECRET_OF: &str = "althing.dev/secret-of";
-    /// On a person's Secret with the endpoints of a foreign chain: the Bridge that may use it.
+    /// The label on a user's Secret with the endpoints of a foreign chain that names the Bridge which may use it.
     pub const ENDPOINTS_OF: &str = "althing.dev/endpoints-of";
-    /// `true` on irreplaceable objects, which an admission policy protects from deletion.
+    /// The label that is `true` on irreplaceable objects, which an admission policy protects from deletion.
     pub const KEEP: &str = althing_crds::KEEP_LABEL;
-    /// The value of [`MANAGED_BY`].
+    /// The value of the [`MANAGED_BY`] label on the operator's objects.
     pub const ALTHING: &str = "althing";
-    /// The value of [`NAME`] on pods of nodes.
+    /// The value of the [`NAME`] label on the pods of nodes.
     pub const ALTHING_NODE: &str = "althing-node";
-    /// The value of [`NAME`] on pods of agents.
+    /// The value of the [`NAME`] label on the pods of bridge agents.
     pub const ALTHING_BRIDGE: &str = "althing-bridge";
-    /// The value of [`NAME`] on the operator's own pods.
+    /// The value of the [`NAME`] label on the operator's own pods.
     pub const ALTHING_OPERATOR: &str = "althing-operator";
 }
 
-/// Keys of annotations.
+/// The keys of the annotations that the operator sets or reads.
 pub mod annotation {
-    /// On a node's pods: what the pod runs with, as JSON ([`crate::lower::PodProcess`]).
+    /// The annotation on a node's pod that records its startup settings as JSON ([`crate::lower::PodProcess`]).
     pub const PROCESS: &str = "althing.dev/process";
-    /// On a node's ConfigMap and StatefulSet: the image that the node last ran successfully. It stays when the operator's default moves on, and when an image is taken
-    /// out of the manifest.
+    /// The annotation on a node's ConfigMap and StatefulSet that records the image which the node last ran
+    /// successfully. The node keeps that image when the operator's default changes, or when the image is removed from
+    /// its manifest.
     pub const IMAGE: &str = "althing.dev/image";
-    /// On children: the keys of the labels and annotations from `spec.template`, as JSON, to distinguish them from those of others.
+    /// The annotation that lists, as JSON, the keys of the labels and annotations that an object inherited from
+    /// `spec.template`. It distinguishes them from those that other clients added.
     pub const INHERITED: &str = "althing.dev/inherited";
-    /// On the record of a group's genesis: the group has ended in this namespace.
+    /// The annotation that a user sets to `true` on a deleted group's genesis ConfigMap, to make the namespace's nodes
+    /// leave that group.
     pub const ENDED: &str = "althing.dev/ended";
-    /// On the ConfigMap of a node: the spec that was accepted last.
+    /// The annotation on a node's ConfigMap that records the Node's last accepted spec.
     pub const ACCEPTED: &str = "althing.dev/accepted";
-    /// On the volume claim of a node: the storage class that was requested, as the API server fills in its default where there is none.
+    /// The annotation on a node's PersistentVolumeClaim that records the requested storage class. The claim's spec does
+    /// not show that, because the API server fills in a default.
     pub const STORAGE_CLASS: &str = "althing.dev/storage-class";
-    /// On the volume claim of a node: the node has left it for a store, so that its ledgers are out of date.
+    /// The annotation that marks a node's PersistentVolumeClaim as out of date, because the node has moved its ledgers
+    /// to an external database.
     pub const SUPERSEDED: &str = "althing.dev/superseded";
-    /// On a Node: its machine is being drained, where machines cannot be read. `false` says no.
+    /// The annotation on a Node manifest that asks the operator to allow the pod's eviction, for drains when the
+    /// operator cannot watch machines. Any value but `false` counts.
     pub const EVICT: &str = "althing.dev/evict";
-    /// On a Node or Group: a live one may be deleted.
+    /// The annotation that allows the deletion of a protected object, such as a Node or Group that is in use.
     pub const ALLOW_DELETE: &str = althing_crds::ALLOW_DELETE_ANNOTATION;
 }
 
-/// The key under which a key Secret holds the PKCS#8 PEM.
+/// The entry of a key Secret that holds the private key, as PKCS#8 PEM.
 pub const KEY_FILE: &str = "key.pem";
-/// The key of a pair that was provided, in a Secret of type `kubernetes.io/tls`.
+/// The entry that holds the private key in a user-provided Secret of type `kubernetes.io/tls`.
 pub const PROVIDED_KEY_FILE: &str = "tls.key";
-/// The key under which a certificate Secret holds the trusted chain certificates.
+/// The entry of a certificate Secret that holds the trusted root certificates.
 pub const TRUST_FILE: &str = "ca.crt";
-/// The key under which the certificate Secrets of a node, its listener and its channel hold the certificate.
+/// The entry that holds the certificate in each of a node's certificate Secrets: for peers, for the RPC listener and
+/// for the channel port.
 pub const NODE_CERTIFICATE_FILE: &str = "node.crt";
-/// The key under which an agency's certificate Secret holds its certificate signing request.
+/// The entry of an agency's certificate Secret that holds its certificate signing request.
 pub const REQUEST_FILE: &str = "tls.csr";
-/// The key under which a genesis ConfigMap holds the canonical document.
+/// The entry of a genesis ConfigMap that holds the canonical genesis document.
 pub const GENESIS_FILE: &str = "genesis.json";
-/// The key under which a ConfigMap holds what an agency signed.
+/// The ConfigMap entry that holds the attestations which an agency or the registrar has signed.
 pub const ATTESTATIONS_FILE: &str = "attestations.json";
-/// The key under which a ConfigMap holds the spec that was accepted last.
+/// The ConfigMap entry that holds a manifest's last accepted spec.
 pub const SPEC_FILE: &str = "spec.json";
-/// The key under which a ConfigMap holds the record of an agency's gossiped bundle.
+/// The ConfigMap entry that holds an agency's gossiped bundle of public facts.
 pub const BUNDLE_FILE: &str = "bundle.json";
-/// Ends the name of a node's ConfigMap.
+/// The suffix of the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
-/// Ends the name of a node's volume claim.
+/// The suffix of the name of a node's PersistentVolumeClaim.
 pub const DATA_SUFFIX: &str = "-data";
-/// Ends the name of a group's genesis ConfigMap.
+/// The suffix of the name of a group's genesis ConfigMap.
 pub const GENESIS_SUFFIX: &str = "-genesis";
 
-/// The ConfigMap with the record of what an identity's key signed for others; only agencies and the registrar sign.
+/// Returns the name of the ConfigMap with the attestations that `signer` has signed. Returns `None` unless `signer` is
+/// the CA of an agency or of the consortium.
 pub fn attestations(signer: &Identity) -> Option<String> {
     match signer {
         Identity::AgencyCa(name) => Some(format!("{name}-attestations")),
-        // The dot keeps it apart from an agency's of the same name.
+        // The dot prevents a collision with an agency that has the consortium's name.
         Identity::ChainCa(key) => Some(format!("{}-attestations.{}", key.consortium(), key.number())),
         _ => None,
     }
 }
 
-/// The ConfigMap with the spec of an object that was accepted last. The dots keep it apart from everything that is named after an object
-/// alone.
+/// Returns the name of the ConfigMap with a manifest's last accepted spec. It contains dots, which prevents collisions
+/// with objects that are simply named after a manifest.
 pub fn accepted(object: &ObjectRef) -> String {
     format!("{}.{}.accepted", object.kind().to_ascii_lowercase(), object.name())
 }
 
-/// The ConfigMap with the record of an agency's gossiped bundle.
+/// Returns the name of the ConfigMap with an agency's gossiped bundle of public facts.
 pub fn bundle(agency: &AgencyName) -> String {
     format!("agency.{agency}.bundle")
 }
 
-/// The StatefulSet, ServiceAccount, client Service, PodDisruptionBudget and NetworkPolicy of a node.
+/// Returns the name of a node's StatefulSet, ServiceAccount, client Service, PodDisruptionBudget and NetworkPolicy.
 pub fn node(node: &NodeName) -> String {
     node.to_string()
 }
 
-/// The pod of a node.
+/// Returns the name of a node's pod.
 pub fn pod(node: &NodeName) -> String {
     format!("{node}-0")
 }
 
-/// The node whose pod has this name, if it can be one.
+/// Returns the node name in a pod name of the form `NODE-0`, or `None` for any other name.
 pub fn node_of_pod(pod: &str) -> Option<NodeName> {
     NodeName::new(pod.strip_suffix("-0")?).ok()
 }
 
-/// The StatefulSet, ServiceAccount, ConfigMap and NetworkPolicy of an agent. Two long names would not leave a StatefulSet room for the
-/// revision in its label, so they are cut and told apart by a hash.
+/// Returns the name of a bridge agent's StatefulSet, ServiceAccount, ConfigMap and NetworkPolicy.
+///
+/// A long name is truncated and made unique with a hash, because a StatefulSet's name and revision must fit into one
+/// label value.
 pub fn agent(agent: &AgentName) -> String {
     let both = format!("{}-{}", agent.bridge(), agent.agency());
     if both.len() <= 46 {
@@ -157,48 +172,48 @@ pub fn agent(agent: &AgentName) -> String {
     format!("{both:.37}-{hash:.8}-agent")
 }
 
-/// The pod of an agent.
+/// Returns the name of a bridge agent's pod.
 pub fn agent_pod(name: &AgentName) -> String {
     format!("{}-0", agent(name))
 }
 
-/// The headless Service of a node: other nodes dial it, ready or not.
+/// Returns the name of a node's headless Service, which peers connect to even when the node is not ready.
 pub fn p2p_service(node: &NodeName) -> String {
     format!("{node}-p2p")
 }
 
-/// The NodePort or LoadBalancer Service of a node's p2p port.
+/// Returns the name of the NodePort or LoadBalancer Service for a node's peer-to-peer port.
 pub fn external_service(node: &NodeName) -> String {
     format!("{node}-external")
 }
 
-/// The Service and the NetworkPolicy for the clients of a group.
+/// Returns the name of the Service and NetworkPolicy for a group's clients.
 pub fn group_service(group: &GroupName) -> String {
     format!("{group}-rpc")
 }
 
-/// The label of the pods behind a group's Service.
+/// Returns the key of the label by which a group's Service selects pods.
 pub fn serves(group: &GroupName) -> String {
     format!("{}{group}", label::SERVES)
 }
 
-/// The ConfigMap with a node's public files.
+/// Returns the name of the ConfigMap with a node's configuration files.
 pub fn config(node: &NodeName) -> String {
     format!("{node}{CONFIG_SUFFIX}")
 }
 
-/// The volume claim of a node.
+/// Returns the name of a node's PersistentVolumeClaim.
 pub fn data(node: &NodeName) -> String {
     format!("{node}{DATA_SUFFIX}")
 }
 
-/// The ConfigMap that records a group's genesis.
+/// Returns the name of the ConfigMap that records a group's genesis.
 pub fn genesis(group: &GroupName) -> String {
     format!("{group}{GENESIS_SUFFIX}")
 }
 
-/// The Secret with the private key of an identity. Of a chain key that was bought elsewhere, `spec.registrar.secretName`
-/// holds instead.
+/// Returns the name of the Secret with an identity's private key. A user-provided chain key is instead in the Secret
+/// that `spec.registrar.secretName` names.
 pub fn key_secret(identity: &Identity) -> String {
     match identity {
         Identity::ChainCa(key) => format!("{}-chain-key{}", key.consortium(), chain_key_suffix(key)),
@@ -214,7 +229,8 @@ pub fn key_secret(identity: &Identity) -> String {
     }
 }
 
-/// The key under which that Secret holds the private key. The Secret of applications is their SDK's folder, and has its file names.
+/// Returns the entry of an identity's key Secret that holds the private key. The SDK's Secret is mounted as the SDK's
+/// folder, so it uses the file name that the SDK expects.
 pub const fn key_file(identity: &Identity) -> &'static str {
     match identity {
         Identity::Sdk(_) => sdk::KEY,
@@ -222,7 +238,8 @@ pub const fn key_file(identity: &Identity) -> &'static str {
     }
 }
 
-/// `.2` of the second chain key; no name of another object has a dot.
+/// Returns the suffix for the Secret names of a numbered chain key: nothing for the first key, `.2` for the second, and
+/// so on. It causes no collisions, because manifest names contain no dots.
 fn chain_key_suffix(key: &ChainKeyName) -> String {
     match key.number() {
         1 => String::new(),
@@ -230,7 +247,8 @@ fn chain_key_suffix(key: &ChainKeyName) -> String {
     }
 }
 
-/// The Secret with the certificate of an identity; an account has none.
+/// Returns the name of the Secret with an identity's certificate, or `None` for governance and bridge accounts, which
+/// have no certificate.
 pub fn certificate_secret(identity: &Identity) -> Option<String> {
     match identity {
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
@@ -245,7 +263,7 @@ pub fn certificate_secret(identity: &Identity) -> Option<String> {
     }
 }
 
-/// The key under which the certificate Secret of an identity holds the certificate, the leaf first.
+/// Returns the entry of an identity's certificate Secret that holds the certificate chain, leaf first.
 pub const fn certificate_file(identity: &Identity) -> &'static str {
     match identity {
         Identity::Node(_) | Identity::Listener(_) | Identity::Channel(_) => NODE_CERTIFICATE_FILE,
@@ -253,19 +271,20 @@ pub const fn certificate_file(identity: &Identity) -> &'static str {
     }
 }
 
-/// A certificate and its key as a node's pod sees them: of which identity, and where in its folder. In their Secrets the files have the
-/// same keys in both editions.
+/// The file names under which a node's pod mounts the certificate and key of one identity. They depend on the
+/// cryptographic edition, whereas the entries of the Secrets do not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MountedIdentity {
     pub identity: Identity,
     pub certificate: &'static str,
-    /// The file name of the trusted certificates, if its Secret has any.
+    /// The file name of the trusted root certificates, or `None` if the identity's Secret has none.
     pub trust: Option<&'static str>,
     pub key: &'static str,
 }
 
 impl MountedIdentity {
-    /// The identities mounted in a node's pod: the node's, its channel's, and its listener's if that is separate.
+    /// Returns the identities that a node's pod mounts: the node's own, that of its RPC listener if it has a separate
+    /// one, and that of its channel port.
     pub fn of_node(manifests: &NamespaceManifests, node: &NodeName) -> Vec<Self> {
         let agency = manifests.nodes.get(node).map(|object| &object.spec.agency);
         let edition = agency.and_then(|agency| manifests.edition_of_agency(agency));
@@ -291,14 +310,14 @@ impl MountedIdentity {
         iter::once(own).chain(listener).chain([channel]).collect()
     }
 
-    /// The public files: their keys in the Secret, and their names in the folder.
+    /// Returns the certificate and trust files, each as its entry in the Secret and its file name in the pod.
     pub fn public(&self) -> impl Iterator<Item = (&'static str, &'static str)> + use<> {
         let trust = self.trust.map(|name| (TRUST_FILE, name));
         iter::once((NODE_CERTIFICATE_FILE, self.certificate)).chain(trust)
     }
 }
 
-/// The object an identity's Secrets belong to.
+/// Returns the manifest that owns an identity's Secrets.
 pub fn owner_of(identity: &Identity) -> ObjectRef {
     match identity {
         Identity::ChainCa(key) => ObjectRef::Consortium(key.consortium().clone()),
@@ -312,7 +331,7 @@ pub fn owner_of(identity: &Identity) -> ObjectRef {
     }
 }
 
-/// The labels of every child of an object.
+/// Returns the labels that every object generated for the manifest `owner` carries.
 pub fn labels(owner: &ObjectRef, consortium: Option<&ConsortiumName>) -> BTreeMap<String, String> {
     let kind = owner.kind();
     let name = owner.name();
@@ -333,7 +352,7 @@ pub fn labels(owner: &ObjectRef, consortium: Option<&ConsortiumName>) -> BTreeMa
     labels
 }
 
-/// The labels of a node's pods.
+/// Returns the labels that identify a node's pod, its agency and its consortium.
 pub fn pod_labels(
     node: &NodeName,
     agency: &AgencyName,
@@ -345,7 +364,7 @@ pub fn pod_labels(
     labels
 }
 
-/// A StatefulSet's selector is immutable, so it uses only labels that never change.
+/// Returns the labels that select a node's pod. They never change, because a StatefulSet's selector is immutable.
 pub fn pod_selector(node: &NodeName) -> BTreeMap<String, String> {
     BTreeMap::from([
         (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),

@@ -1,6 +1,6 @@
-//! The namespace claim: the ConfigMap that names the one operator of a namespace (ADR 0044).
+//! The namespace claim: a ConfigMap that names the only operator that may reconcile its namespace (ADR 0044).
 //!
-//! An operator is known by the namespace that it runs in: all replicas there share one Lease.
+//! An operator is identified by the namespace that it runs in, because all replicas there share one Lease.
 
 use serde_json::{Map, Value, json};
 
@@ -8,15 +8,17 @@ use crate::cache::{Item, Kind, NamespaceObjects};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::lower::admitted_operator;
 
-/// The ConfigMap's name. The dot keeps it apart from the names of children.
+/// The name of the ConfigMap that assigns a namespace to an operator. The dot prevents collisions with objects that are
+/// named after manifests.
 pub const NAME: &str = "althing.operator";
-/// Its key that holds the operator's namespace.
+/// The entry of the claim ConfigMap that holds the namespace in which the responsible operator runs.
 pub const KEY: &str = "namespace";
-/// Its key that says why the namespace is not reconciled. Statuses cannot: they follow from a plan.
+/// The entry of the claim ConfigMap that explains why the namespace is not reconciled. Statuses cannot report this,
+/// because they are computed from a plan.
 pub const REFUSAL: &str = "refusal";
 pub(crate) const KIND: Kind = Kind::Child(ChildKind::ConfigMap);
 
-/// The command that hands a namespace to the operator that runs in `holder`.
+/// Returns the `kubectl` command that hands `namespace` over to the operator that runs in the namespace `holder`.
 pub fn handover_command(namespace: &str, holder: &str) -> String {
     format!(
         "kubectl -n {namespace} patch configmap {NAME} -p '{}'",
@@ -24,13 +26,15 @@ pub fn handover_command(namespace: &str, holder: &str) -> String {
     )
 }
 
-/// The claim of the operator that runs in `holder`. It outlives the Consortium, as nodes and keys do.
+/// Builds the ConfigMap that claims a namespace for the operator in the namespace `holder`. It outlives the Consortium,
+/// as nodes and keys do.
 pub(crate) fn render(consortium: &ChildBuilder<'_>, holder: &str) -> Child {
     let content = Map::from_iter([("data".to_owned(), json!({KEY: holder}))]);
     consortium.child(ChildKind::ConfigMap, NAME.to_owned(), Retention::Unowned, content)
 }
 
-/// The claim as the watch shows it. One that a person made without labels is not watched.
+/// Returns the namespace's claim ConfigMap from the cache. `None` does not prove that it is absent, because one that a
+/// user created without labels is not watched.
 pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
     match &objects.get(&(KIND, NAME.to_owned()))?.item {
         Item::Child(_, text, _) => text.parse().ok(),
@@ -38,7 +42,8 @@ pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
     }
 }
 
-/// The namespace that a claim names, cut to one character more than a namespace may have: it is a tenant's text, and is logged.
+/// Returns the operator namespace that a claim ConfigMap names. The value is untrusted and gets logged, so it is
+/// truncated to 64 characters, one more than a valid name can have.
 pub(crate) fn holder(claim: &Value) -> String {
     claim["data"][KEY]
         .as_str()
@@ -49,7 +54,8 @@ pub(crate) fn holder(claim: &Value) -> String {
         .collect()
 }
 
-/// The operator that the first NetworkPolicy of a node admits. It counts as the holder while the claim cannot be created.
+/// Returns the namespace of the operator that last wrote here, as the first NetworkPolicy of a node shows it. That
+/// operator counts as responsible while the claim ConfigMap cannot be created.
 pub(crate) fn last_writer(objects: &NamespaceObjects) -> Option<String> {
     objects.values().find_map(|entry| match &entry.item {
         Item::Child(ChildKind::NetworkPolicy, text, _) => admitted_operator(&text.parse().ok()?),

@@ -1,4 +1,5 @@
-//! Where nodes stand in a cluster: every node alike, behind names of its own.
+//! Tells the planner how nodes run on Kubernetes: their addresses, ports, folders and default container. All nodes have
+//! the same layout, and each is reached through its own Services.
 
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Node, Template};
@@ -13,10 +14,12 @@ use crate::lower::{LiveFacts, default_resources, group_names};
 use crate::names;
 use crate::settings::Settings;
 
-/// All addresses of a pod, of both families. On a kernel without IPv6 the node takes those of IPv4.
+/// The listen address for all of a pod's IPv4 and IPv6 addresses. On a kernel without IPv6, the node falls back to
+/// IPv4.
 const EVERY_ADDRESS: &str = "::";
 
-/// The endpoints of the local nodes of a namespace. Pure: nothing is chosen that could move later.
+/// Returns the addresses, ports and default container of each node that runs in this namespace. The result depends only
+/// on the arguments; nothing is allocated that could change later.
 pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &LiveFacts) -> Placement {
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
     let resources = serde_json::to_value(default_resources()).ok();
@@ -25,7 +28,7 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     let placed = own.map(|(name, node)| {
         let image = live.images.get(name).unwrap_or(&settings.node_image);
         let mut template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
-        // It is no part of a pod.
+        // Egress rules are not part of the pod, so changing them must not restart it.
         template.egress = None;
         let container = Container {
             template: (template != Template::default()).then(|| keccak256(json!(template).to_string())),
@@ -33,7 +36,7 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
             resources: resources.clone(),
         };
         let mut endpoint = endpoint(&manifests.namespace, name, node, (settings, container));
-        // Of every group, so that the certificate is in place before the node joins one.
+        // Add the names of all groups of the consortium, so that the certificate is ready before the node joins one.
         let consortium = manifests.consortium_of(&ObjectRef::Node(name.clone()));
         for (group, names) in &of_groups {
             if manifests.consortium_of(&ObjectRef::Group((*group).clone())) == consortium {
@@ -70,10 +73,10 @@ fn endpoint(
     }
 }
 
-/// The ports of the manifest, or those every node of a cluster has.
+/// Returns a node's ports from its manifest, with the defaults for those that it omits.
 pub(crate) fn ports(node: &Node) -> Ports {
     let spec = &node.spec;
-    // The schema holds ports to 1 to 65535 already.
+    // The CRD's schema already restricts ports to the range from 1 to 65535.
     let port = |requested: Option<i32>, first| requested.and_then(|number| u16::try_from(number).ok()).unwrap_or(first);
     let first = Ports::FIRST;
     Ports {

@@ -1,4 +1,4 @@
-//! The program: arguments, log, runtime, exit code.
+//! Starts the operator process: parses the arguments, sets up logging and the async runtime, and chooses the exit code.
 
 use std::io::IsTerminal;
 use std::process::ExitCode;
@@ -9,7 +9,7 @@ use tracing_subscriber::EnvFilter;
 
 use crate::cli::{Cli, Command, LogFormat, RunArguments};
 
-/// Runs the program with the arguments of the process.
+/// Runs the operator with the process's command-line arguments, and returns its exit code.
 pub fn main() -> ExitCode {
     let Command::Run(arguments) = Cli::parse().command;
     if let Err(error) = log(&arguments) {

@@ -8,37 +8,38 @@ use tokio::sync::Notify;
 
 /// How long changes of one namespace are gathered before it is reconciled.
 const DEBOUNCE: Duration = Duration::from_millis(100);
-/// An idle namespace takes some milliseconds to reconcile.
+/// The duration from which a reconciliation counts as slow. For comparison, an idle namespace takes a few milliseconds.
 const SLOW: Duration = Duration::from_secs(1);
 
-/// Namespaces that wait for a reconciliation.
+/// The queue of namespaces that wait for a reconciliation, each with the time at which it is due.
 #[derive(Debug, Default)]
 pub struct Queue {
     inner: Mutex<QueueState>,
     changed: Notify,
 }
 
-/// The decisions, without a clock.
+/// The scheduling state of the work queue. Its methods take the time as an argument and never read the clock.
 #[derive(Debug, Default)]
 struct QueueState {
     due: HashMap<String, Instant>,
     running: HashSet<String>,
-    /// Namespaces whose due time no change advances.
+    /// The namespaces whose due time is fixed, so that new changes do not bring it forward.
     paused: HashSet<String>,
     /// Namespaces whose last reconciliation was slow.
     slow: HashSet<String>,
-    /// So many of them run at a time: the driver has one more place, for the others.
+    /// The maximum number of slow namespaces that are reconciled at once, or `None` for no limit. The driver has one
+    /// more slot, which stays available for fast namespaces.
     slow_max: Option<usize>,
 }
 
-/// The answer to a request for work.
+/// The result of asking the queue for the next namespace to reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum NextWork {
-    /// This namespace is due; it counts as running from now on.
+    /// This namespace is due, and has now been marked as running.
     Run(String),
-    /// The first namespace becomes due then.
+    /// No namespace is due before this time.
     Wait(Instant),
-    /// No namespace waits that is not running.
+    /// No namespace can be handed out until one is enqueued or a reconciliation finishes.
     Idle,
 }
 
@@ -82,14 +83,15 @@ impl QueueState {
 }
 
 impl Queue {
-    /// A queue that hands out at most so many slow namespaces at a time.
+    /// Creates a queue that lets at most `most` slow namespaces (and at least one) be reconciled at a time.
     pub fn with_slow_max(most: usize) -> Self {
         let queue = Self::default();
         queue.inner().slow_max = Some(most.max(1));
         queue
     }
 
-    /// Notes how long a reconciliation has taken, before [`Queue::done`].
+    /// Marks a namespace as slow or fast, according to how long its reconciliation `took`. Call this before
+    /// [`Queue::done`].
     pub fn charge(&self, namespace: &str, took: Duration) {
         if took >= SLOW {
             self.inner().slow.insert(namespace.to_owned());
@@ -102,18 +104,20 @@ impl Queue {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Something in the namespace changed.
+    /// Schedules a reconciliation of a namespace that has changed, after a short debounce delay.
     pub fn push(&self, namespace: &str) {
         self.push_after(namespace, DEBOUNCE);
     }
 
-    /// The namespace is to be reconciled after this long, or sooner.
+    /// Schedules a reconciliation of a namespace after `delay`. An earlier due time is kept, and so is that of a paused
+    /// namespace.
     pub fn push_after(&self, namespace: &str, delay: Duration) {
         self.inner().push(namespace, Instant::now() + delay);
         self.changed.notify_one();
     }
 
-    /// Reconciles a running namespace again after this long, and no sooner, whatever changes.
+    /// Schedules the next reconciliation of a namespace after `delay`, and keeps changes from triggering it sooner.
+    /// Call this while the namespace is being reconciled.
     pub fn pause(&self, namespace: &str, delay: Duration) {
         self.inner().pause(namespace, Instant::now() + delay);
     }
@@ -123,7 +127,8 @@ impl Queue {
         self.changed.notify_one();
     }
 
-    /// The next namespace that is due and not in progress. The caller must call [`Queue::done`] afterwards.
+    /// Waits for a namespace that is due and not being reconciled, and returns it. The caller must call [`Queue::done`]
+    /// afterwards.
     pub async fn next(&self) -> String {
         loop {
             let next = self.inner().next(Instant::now());
@@ -137,7 +142,7 @@ impl Queue {
         }
     }
 
-    /// The work on a namespace has ended.
+    /// Marks the reconciliation of a namespace as finished, so that the queue can hand it out again.
     pub fn done(&self, namespace: &str) {
         self.inner().done(namespace);
         self.changed.notify_one();

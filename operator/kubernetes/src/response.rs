@@ -1,7 +1,8 @@
-//! Guards the client against responses of the API server that contain a tenant's objects.
+//! Limits and sanitises the API server's responses, which contain objects from untrusted tenants.
 //!
-//! The server writes `<` as six bytes, so a page can exceed the operator's memory. It also returns the bytes of a pod template's `fieldsV1`
-//! unchecked, and the client would refuse the whole page for one that is not UTF-8.
+//! The server escapes `<` as six bytes, so one page of a list can exceed the operator's memory. It also returns the
+//! bytes of a pod template's `fieldsV1` unchecked, and the client would reject a whole page because of one byte that is
+//! not valid UTF-8.
 
 use std::error::Error;
 
@@ -10,14 +11,16 @@ use http_body_util::{BodyExt, StreamBody};
 use hyper::body::{Body, Bytes, Frame};
 use tower::BoxError;
 
-/// Above six times the 1.5 MiB that etcd stores of one object.
+/// The maximum length of one line of an API server response. It leaves room for the largest object that etcd stores
+/// (1.5 MiB), even if escaping makes it six times longer.
 pub(crate) const LINE_BYTES_MAX: usize = 12 << 20;
 
 #[derive(Debug, thiserror::Error)]
 #[error("the response has more than {} MiB", LINE_BYTES_MAX >> 20)]
 struct TooLong;
 
-/// Bounds each line, because a list is one line and a watch has one for each event.
+/// Wraps a response body so that it replaces invalid UTF-8, and fails when a line exceeds `LINE_BYTES_MAX`. The limit
+/// is per line because a list is one line, while a watch has one line for each event.
 pub(crate) fn bounded(body: impl Body<Data = Bytes, Error = BoxError>) -> impl Body<Data = Bytes, Error = BoxError> {
     let mut line = 0;
     let mut carry = Vec::new();
@@ -32,7 +35,8 @@ pub(crate) fn bounded(body: impl Body<Data = Bytes, Error = BoxError>) -> impl B
     }))
 }
 
-/// Replaces invalid UTF-8 with `?`, which adds no bytes. A character that continues in the next chunk waits in `carry`.
+/// Replaces invalid UTF-8 in a chunk of a response with `?`, which never makes it longer. `carry` holds an incomplete
+/// character until the next chunk arrives.
 fn replace_invalid(carry: &mut Vec<u8>, data: Bytes) -> Bytes {
     if carry.is_empty() && str::from_utf8(&data).is_ok() {
         return data;

@@ -1,4 +1,5 @@
-//! Wiring: client, Lease, watches, driver, admin port; until SIGTERM, or until the Lease is lost.
+//! Starts the parts of the operator in order: the API client, the admin server, the leader election, the watches and
+//! the driver. They run until a signal arrives or the Lease is lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,12 +28,17 @@ use crate::queue::Queue;
 use crate::secret_cache::SecretCache;
 use crate::settings::Settings;
 
-/// How long what is under way may take to finish after SIGTERM.
+/// How long reconciliations in progress may take to finish after SIGTERM or SIGINT.
 const GRACE: Duration = Duration::from_secs(20);
-/// How much longer than a quiet watch the API server may be silent.
+/// The time that is added to the watch timeout to get the client's read timeout, so that an idle watch is not taken for
+/// a dead connection.
 const READ_TIMEOUT_MARGIN: Duration = Duration::from_secs(10);
 
-/// Runs the operator.
+/// Runs the operator until it receives SIGTERM or SIGINT.
+///
+/// # Errors
+///
+/// Fails if startup fails, the Lease is lost, etcd is restored from a backup, or the shutdown times out.
 pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
@@ -68,7 +74,7 @@ async fn client(watch_seconds: u32) -> anyhow::Result<Client> {
     let mut config = Config::infer()
         .await
         .context("find the API server (in-cluster, or KUBECONFIG)")?;
-    // A write that fails is shown and tried again by the driver, per object; hidden retries would hide it.
+    // The driver reports and retries each failed write itself. Retries in the client would hide the failures.
     config.default_retry = false;
     config.connect_timeout = Some(Duration::from_secs(10));
     // The list that begins a watch has no time limit of its own: without this, one that is never answered is waited for forever.
@@ -154,7 +160,8 @@ async fn work(
     Ok(())
 }
 
-/// Returns when a watch has ended: whatever this process remembers is of a store that is no more.
+/// Waits until a watch task ends, and always returns an error. A task ends when etcd was restored from a backup, and
+/// the process must then exit to discard its cache.
 async fn watch_exit(watches: &mut JoinSet<StoreRestored>) -> anyhow::Result<()> {
     match watches.join_next().await {
         Some(Ok(restored)) => bail!("{restored}; this process ends to discard its cache"),

@@ -12,10 +12,11 @@ use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
 use crate::names::{self, label};
 use crate::secrets::{self, KeyLocation, PublicFiles, SdkDigests, SecretContents, key_state, sdk_digests, texts};
 
-/// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
+/// The maximum total size of a namespace's certificate Secrets, in bytes. The namespace's memory budget cannot count
+/// them, because the watch delivers only their metadata.
 const PUBLIC_BYTES_MAX: usize = 16 << 20;
 
-/// Remembers what was read.
+/// Caches the certificates and public keys that were read from Secrets, until the Secrets change.
 #[derive(Debug, Default)]
 pub struct SecretCache {
     entries: Mutex<HashMap<(String, String), CachedSecret>>,
@@ -30,7 +31,8 @@ struct CachedSecret {
 
 #[derive(Clone, Debug)]
 enum CachedContent {
-    /// As this identity's: two objects may want one Secret, and what it is to one it is not to the other.
+    /// The public information about a key Secret, as evaluated for this identity. Two manifests may want the same
+    /// Secret, and it can be valid for one but not for the other.
     Key(Identity, ObservedKey),
     Public(Arc<PublicFiles>),
 }
@@ -44,7 +46,7 @@ impl CachedContent {
     }
 }
 
-/// Each entry counts with its place in the map.
+/// Estimates the memory of a Secret's files in bytes, including the overhead of each map entry.
 fn bytes_of(files: &PublicFiles) -> usize {
     files.iter().map(|(name, text)| 100 + name.len() + text.len()).sum()
 }
@@ -65,7 +67,8 @@ impl SecretCache {
         is_current.then(|| found.content.clone())
     }
 
-    /// The cached key, if it was read for this identity.
+    /// Returns the cached information about a key, if it was read from the current version of the Secret and for this
+    /// identity.
     fn cached_key(&self, namespace: &str, entry: &Entry, identity: &Identity) -> Option<ObservedKey> {
         match self.cached(namespace, entry)? {
             CachedContent::Key(of, found) if of == *identity => Some(found),
@@ -87,16 +90,20 @@ impl SecretCache {
         entries.insert((namespace.to_owned(), entry.name.clone()), cached);
     }
 
-    /// Forgets what is not in the namespace any more.
+    /// Removes the cached contents of the namespace's Secrets that are no longer among `objects`.
     pub fn forget(&self, namespace: &str, objects: &NamespaceObjects) {
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         entries.retain(|(of, name), _| of != namespace || objects.contains_key(&(Kind::Secret, name.clone())));
     }
 
-    /// The keys in these places and the files of every public Secret of the namespace.
+    /// Returns the public keys of the Secrets in `locations`, and the files of the namespace's certificate Secrets.
     ///
-    /// A key that the watch does not show is requested by name: the watch may lag behind, and a Secret that a person restored may lack
-    /// the labels it selects by. One that is found so is given its labels, if the object may use it (ADR 0041).
+    /// A key Secret that the watch does not show is fetched by name, because the watch may lag, and a restored Secret
+    /// may lack the labels that it selects by. Such a Secret is labelled again if the manifest may use it (ADR 0041).
+    ///
+    /// # Errors
+    ///
+    /// Fails if a request to the API server fails, or if the contents exceed 16 MiB.
     pub async fn read(
         &self,
         writer: &Writer,
@@ -171,7 +178,8 @@ impl SecretCache {
         };
         let entry = Entry::of(&secret.metadata, Item::Secret(SecretMetadata::of(&secret.metadata)));
         if secrets::entry(&secret, althing_key_files::PASSPHRASE).is_some() {
-            // The first opening can take a second. Its outcome is remembered, so that later ones may run on the runtime's threads.
+            // Decrypting a key for the first time can take a second. The result is remembered, so later calls can run
+            // on the runtime's threads.
             let identity = identity.clone();
             let secret = secret.clone();
             let _ = tokio::task::spawn_blocking(move || secrets::private_key(&identity, &secret).is_ok()).await;
@@ -212,7 +220,8 @@ impl SecretCache {
     }
 }
 
-/// Whether the Secret was created for certificates. Other Secrets are not read, even if they carry the operator's label.
+/// Returns whether a Secret's owner label and name show that it was created for certificates. Other Secrets are not
+/// read as public files, even if they carry the operator's label.
 fn is_certificate(entry: &Entry) -> bool {
     let Item::Secret(facts) = &entry.item else {
         return false;

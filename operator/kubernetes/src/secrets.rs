@@ -1,4 +1,5 @@
-//! Locates the Secret of each key, and decodes keys, certificates and requests. Pure.
+//! Determines which Secret holds each private key, checks that a manifest may use it, and decodes the contents of
+//! Secrets. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,21 +16,23 @@ use k8s_openapi::api::core::v1::Secret;
 
 use crate::names::{self, label};
 
-/// The certificate of a provided pair.
+/// The entry that holds the certificate in a user-provided TLS Secret.
 pub const PROVIDED_CERTIFICATE_FILE: &str = "tls.crt";
 
-/// Where the key of an identity is.
+/// The Secret in which an identity's private key is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyLocation {
     pub secret: String,
-    /// Whether a person provided it (`spec.registrar.secretName`): then it is read, and never labelled or made.
+    /// Whether a user provides the Secret through `spec.registrar.secretName`. The operator then only reads it, and
+    /// never creates or labels it.
     pub is_provided: bool,
-    /// The public half in its object's status: a nodeID, an account or a certificate.
+    /// The public key as the owning manifest's status records it: as a node ID, an account or a certificate.
     pub recorded: Option<String>,
 }
 
 impl KeyLocation {
-    /// Whether the object has used this key before. Only the operator writes statuses.
+    /// Returns whether the owning manifest's status records `key`. That proves that the manifest has used the key
+    /// before, because only the operator writes statuses.
     fn has_recorded(&self, key: &PublicKey) -> bool {
         self.recorded.as_deref().is_some_and(|text| {
             key.node_id().is_some_and(|id| text.parse().ok() == Some(id))
@@ -39,7 +42,8 @@ impl KeyLocation {
     }
 }
 
-/// A Consortium's status does not count: it may show a certificate that its manifest merely trusts.
+/// Returns the node ID, account or certificate that a manifest's status records for `identity`. A Consortium's status
+/// is ignored, because it may show a certificate that the manifest merely trusts.
 fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<String> {
     match identity {
         Identity::Node(name) => manifests.nodes.get(name)?.status.as_ref()?.node_id.clone(),
@@ -59,7 +63,8 @@ fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<Strin
     }
 }
 
-/// They include the agents that are leaving.
+/// Returns this namespace's agents in a Bridge's status, each with its account. This includes agents whose signer was
+/// removed from the spec and is still leaving.
 fn agents_in_status<'a>(
     manifests: &'a NamespaceManifests,
     bridge: &'a BridgeName,
@@ -68,7 +73,7 @@ fn agents_in_status<'a>(
     recorded_agents(bridge, status.map_or(&[], |it| &it.signers))
 }
 
-/// Every identity whose key belongs to the namespace, and where its key is.
+/// Returns every identity whose private key belongs in this namespace, with the Secret that holds the key.
 pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLocation> {
     let own = |identity: Identity| {
         let location = KeyLocation {
@@ -106,28 +111,30 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
     chains.chain(agencies).chain(nodes).chain(agents).collect()
 }
 
-/// The text files of a Secret that holds nothing private.
+/// The contents of a certificate Secret, as text by file name.
 pub type PublicFiles = BTreeMap<String, String>;
 
-/// By file name. Digests keep the cache small, whatever somebody has put into the Secret.
+/// The digests of the public files in an agency's SDK Secret, by file name. Storing digests keeps the cache small,
+/// whatever the Secret contains.
 pub type SdkDigests = BTreeMap<&'static str, FileDigest>;
 
 /// The public contents of one namespace's Secrets.
 #[derive(Clone, Debug, Default)]
 pub struct SecretContents {
-    /// Keys, by identity.
+    /// The public key of each identity whose key Secret exists, or the reason why it is unusable.
     pub keys: BTreeMap<Identity, KeyState>,
-    /// Everything else, by the name of the Secret.
+    /// The files of each certificate Secret, by the Secret's name.
     pub public: BTreeMap<String, Arc<PublicFiles>>,
-    /// The digests of the public files beside each key of applications, unless its Secret is immutable.
+    /// The digests of the public files in each agency's SDK Secret. Immutable Secrets are omitted.
     pub sdk_files: BTreeMap<Identity, SdkDigests>,
-    /// The certificate beside a key that a person provided.
+    /// The certificate in each user-provided key Secret, in PEM.
     pub provided_certificate: BTreeMap<Identity, String>,
-    /// The identities whose key is a `tls.key`.
+    /// The identities whose key comes from a user's TLS Secret (`tls.key`) instead of the entry that the operator
+    /// writes.
     pub tls_pairs: BTreeSet<Identity>,
 }
 
-/// The readable text of a Secret's files.
+/// Returns the entries of a Secret as text, skipping those that are not valid UTF-8.
 pub fn texts(secret: &Secret) -> PublicFiles {
     let data = secret.data.iter().flatten();
     let text = |(name, bytes): (&String, &k8s_openapi::ByteString)| {
@@ -136,7 +143,8 @@ pub fn texts(secret: &Secret) -> PublicFiles {
     data.filter_map(text).collect()
 }
 
-/// The public files of the SDK's folder that a key's Secret has; `None` if the Secret is no such folder or cannot be changed.
+/// Returns the digests of the public files in an agency's SDK Secret. Returns `None` if `identity` is not an SDK
+/// identity, or if the Secret is immutable.
 pub(crate) fn sdk_digests(identity: &Identity, secret: &Secret) -> Option<SdkDigests> {
     let digest = |file| {
         let bytes = secret.data.as_ref()?.get(file)?;
@@ -146,13 +154,16 @@ pub(crate) fn sdk_digests(identity: &Identity, secret: &Secret) -> Option<SdkDig
     (matches!(identity, Identity::Sdk(_)) && secret.immutable != Some(true)).then(|| files.filter_map(digest).collect())
 }
 
-/// The object that a Secret's labels name.
+/// Returns the manifest that a Secret's labels name as its owner, as `Kind/name`.
 fn owner(secret: &Secret) -> Option<String> {
     let labels = secret.metadata.labels.as_ref()?;
     Some(format!("{}/{}", labels.get(label::KIND)?, labels.get(label::OWNER)?))
 }
 
-/// The writer of a manifest chooses the Secret's name, and may have no right to Secrets. So the Secret has to name the object in return.
+/// Returns the public key in `secret` if `identity` may use it, and otherwise the reason why not.
+///
+/// The author of a manifest determines the Secret's name, but may have no access to Secrets. The Secret's labels must
+/// therefore name the manifest. An unlabelled Secret is accepted only if the manifest's status already records its key.
 pub(crate) fn key_state(identity: &Identity, location: &KeyLocation, secret: &Secret) -> KeyState {
     let wanted = names::owner_of(identity);
     let name = &location.secret;
@@ -182,7 +193,11 @@ pub enum SecretKeyError {
     Unusable(KeyError),
 }
 
-/// The private key in a Secret; the error never holds any of it.
+/// Decodes the private key of `identity` from a Secret, using the Secret's passphrase if it has one.
+///
+/// # Errors
+///
+/// Fails if the Secret has no key entry or the key is unusable. The error never contains key material.
 pub fn private_key(identity: &Identity, secret: &Secret) -> Result<PrivateKey, SecretKeyError> {
     let data = secret.data.as_ref();
     // The operator's own file, and that of a user-provided TLS Secret.
@@ -196,7 +211,8 @@ pub(crate) fn entry<'a>(secret: &'a Secret, name: &str) -> Option<&'a [u8]> {
     Some(&secret.data.as_ref()?.get(name)?.0)
 }
 
-/// The certificate over the key of a provided pair. Of a file that has none, its beginning as text, so that the plan says what is wrong.
+/// Returns the certificate for `key` from the `tls.crt` entry of a user-provided Secret. If the entry has no such
+/// certificate, returns the beginning of its text, so that the planner can report what is wrong.
 pub(crate) fn provided_certificate(key: &PublicKey, secret: &Secret) -> Option<String> {
     let file = entry(secret, PROVIDED_CERTIFICATE_FILE)?;
     let found = althing_key_files::certificate_over(key.point()?.as_bytes(), file);

@@ -1,4 +1,4 @@
-//! A namespace in memory, converged by the real plan with real keys and certificates, for the tests of the pure rooms.
+//! A namespace in memory, converged by the real plan with real keys and certificates, for tests without I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -20,13 +20,13 @@ use crate::lower::{LiveFacts, LoweringContext, lower};
 use crate::placement::placement;
 use crate::settings::Settings;
 
-/// How long a test waits for what must happen.
+/// How long a test waits for an expected event.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// More rounds than any plan needs.
+/// The maximum number of planning rounds, which is more than any plan needs to converge.
 const ROUNDS_MAX: usize = 16;
 
-/// One namespace.
+/// The manifests and state of one namespace, held in memory.
 pub(crate) struct Fixture {
     pub manifests: NamespaceManifests,
     pub observed: Observed,
@@ -38,18 +38,18 @@ pub(crate) struct Fixture {
     draws: u64,
 }
 
-/// A node's name.
+/// Parses a node name.
 pub(crate) fn node(name: &str) -> NodeName {
     NodeName::new(name).unwrap()
 }
 
 impl Fixture {
-    /// The sample of four agencies, as an API server would hold it, and everything it needs to run.
+    /// Builds the sample of four agencies as an API server would hold it, with everything it needs to run.
     pub(crate) fn four_agencies() -> Self {
         Self::in_edition(Cryptography::Standard)
     }
 
-    /// The same in this edition.
+    /// Builds the sample of four agencies in this cryptographic edition.
     pub(crate) fn in_edition(edition: Cryptography) -> Self {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy/samples/four-agencies");
         let declared = format!("cryptography: {edition}");
@@ -109,7 +109,7 @@ impl Fixture {
         admit!(consortiums agencies groups nodes bridges);
     }
 
-    /// Plans and carries out until nothing is left to do.
+    /// Plans and runs the plan's steps until nothing is left to do.
     pub(crate) fn converge(&mut self) {
         for _ in 0..ROUNDS_MAX {
             let placement = placement(&self.manifests, &self.settings, &self.facts);
@@ -136,14 +136,14 @@ impl Fixture {
         );
     }
 
-    /// Every process has been seen ready.
+    /// Records each node's running image as its last working one.
     pub(crate) fn prove_images(&mut self) {
         let running = self.observed.processes.iter();
         let images = running.filter_map(|(node, found)| Some((node.clone(), found.process.container.clone()?.image?)));
         self.facts.images.extend(images);
     }
 
-    /// The children of the plan.
+    /// Builds the Kubernetes objects of the current plan.
     pub(crate) fn children(&self) -> Vec<Child> {
         lower(
             &self.lowering(),
@@ -255,7 +255,7 @@ impl Fixture {
         }
     }
 
-    /// The first signature of an own agency over a statement.
+    /// Returns the first signature of one of this namespace's agencies over a statement.
     pub(crate) fn attestation(
         &self,
         agency: &str,
@@ -271,13 +271,13 @@ impl Fixture {
         signed.0[&statement.object()].attestation()
     }
 
-    /// The private keys in PEM, to look for them where they must not be.
+    /// Returns the private keys in PEM, so that tests can check that they do not leak.
     pub(crate) fn private_keys(&self) -> Vec<String> {
         self.keys.values().map(|key| key.to_pem().to_string()).collect()
     }
 }
 
-/// Children as an API server holds them once they are applied: with uids, versions and its own defaults.
+/// Returns the objects as an API server holds them once they are applied: with UIDs, versions and its own defaults.
 pub(crate) fn applied(children: &[Child]) -> LiveChildren {
     children
         .iter()

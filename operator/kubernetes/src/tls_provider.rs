@@ -1,7 +1,8 @@
-//! The cryptography of connections to the API server.
+//! Selects the rustls cryptography provider for connections to the API server.
 
-/// Must precede the first client of `kube`, which asks rustls for the process's provider. MongoDB's driver compiles a second one into rustls,
-/// which then panics instead of choosing.
+/// Installs ring as the process's default rustls provider. Call this before creating the first `kube` client, which
+/// uses that default. MongoDB's driver compiles a second provider into rustls, which then panics instead of choosing
+/// one.
 #[expect(deprecated, reason = "ring stays the provider of our connections")]
 pub fn install() {
     // Fails only when one is installed already.

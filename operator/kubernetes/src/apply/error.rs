@@ -1,4 +1,4 @@
-//! Why a write failed, for people and for metric labels.
+//! Classifies failed requests to the API server, for status messages and metric labels.
 
 use std::time::Duration;
 
@@ -6,21 +6,22 @@ use kube::core::Status;
 
 use crate::events::truncate;
 
-/// A write that failed.
+/// The reason why a request to the API server, or the preparation of a write, failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
-    /// The API server refuses it as it is: another try will fail in the same way until something is changed.
+    /// The API server rejected the request, or the object cannot be used. A retry fails in the same way until something
+    /// is changed.
     #[error("{what}: the API server refuses it: {why}")]
     Refused {
-        /// The target of the write.
+        /// The attempted operation, such as `apply Service node0`.
         what: String,
         /// The API server's message.
         why: String,
     },
-    /// The operator may not do it.
+    /// The operator lacks the RBAC permission for the request.
     #[error("{what}: the operator may not: {why}; give its Role the verb the message names")]
     Forbidden {
-        /// The target of the write.
+        /// The attempted operation, such as `apply Service node0`.
         what: String,
         /// The API server's message.
         why: String,
@@ -28,47 +29,47 @@ pub enum WriteError {
     /// The namespace is being deleted, and accepts no new objects.
     #[error("{what}: the namespace is being deleted")]
     NamespaceTerminating {
-        /// The target of the write.
+        /// The attempted operation, such as `apply Service node0`.
         what: String,
     },
-    /// Another client wrote at the same time, or what was written about is another object by now.
+    /// The object was modified, created or deleted concurrently by another client.
     #[error("{what}: it changed meanwhile: {why}")]
     Conflict {
-        /// The target of the write.
+        /// The attempted operation, such as `apply Service node0`.
         what: String,
         /// The API server's message.
         why: String,
     },
-    /// The API server is overloaded, broken or away.
+    /// The API server is overloaded, failing or unreachable.
     #[error("{what}: the API server gives no answer: {why}; it is tried again")]
     Unavailable {
-        /// The target of the write.
+        /// The attempted operation, such as `apply Service node0`.
         what: String,
         /// The underlying error.
         why: String,
     },
-    /// No answer in time.
+    /// The API server did not respond within the timeout.
     #[error("{what}: no answer within {} s; it is tried again", .after.as_secs())]
     TimedOut {
-        /// The target of the write.
+        /// The attempted operation, such as `apply Service node0`.
         what: String,
-        /// After how long.
+        /// The timeout that elapsed.
         after: Duration,
     },
-    /// An object of that name is there, and is not the operator's to write.
+    /// An object with the same name exists and belongs to another owner, so it is not overwritten.
     #[error("{what} is there already, {by}; it is not touched: {remedy}")]
     NameTaken {
-        /// The target of the write.
+        /// The kind and name of the object.
         what: String,
         /// A description of the current owner.
         by: String,
-        /// The next step for a person.
+        /// Advice for the user on how to resolve the name collision.
         remedy: String,
     },
-    /// The namespace exceeds a limit, and is not reconciled. The text says which, and what to do.
+    /// The namespace exceeds a memory limit and is not reconciled. The message names the limit and the remedy.
     #[error("{0}")]
     OverBudget(String),
-    /// A prerequisite of a step is missing.
+    /// A step of the plan cannot run because something that it needs, such as a signing key, is missing or unusable.
     #[error("{what}: {why}")]
     Missing {
         /// The attempted step.
@@ -79,7 +80,7 @@ pub enum WriteError {
 }
 
 impl WriteError {
-    /// The closed set of metric labels.
+    /// Returns the name of the variant, for the `reason` label of the error metric.
     pub const fn reason(&self) -> &'static str {
         match self {
             Self::Refused { .. } => "Refused",
@@ -94,12 +95,14 @@ impl WriteError {
         }
     }
 
-    /// Whether the object's status reports it. A conflict is resolved by the next reconciliation.
+    /// Returns whether the error is shown in the status of the affected manifest. Conflicts are not shown, because the
+    /// next reconciliation resolves them.
     pub const fn is_user_visible(&self) -> bool {
         !matches!(self, Self::Conflict { .. })
     }
 
-    /// Classifies an error of the client. Its message is truncated: the API server lists every invalid field of a tenant's object.
+    /// Classifies an error that the Kubernetes client returned for the operation `what`. The message is truncated,
+    /// because the API server lists every invalid field of an object, however many there are.
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         let what = what.to_owned();
         match error {
@@ -135,8 +138,11 @@ fn is_namespace_terminating(status: &Status) -> bool {
     causes.any(|cause| cause.reason == "NamespaceTerminating")
 }
 
-/// Whether a refusal is about the operator's rights, in the words of Kubernetes' authorizers. Admission, quota, limits, volumes that cannot
-/// grow and Pod Security answer 403 as well: that is about the object.
+/// Returns whether the message of an HTTP 403 response has the wording of Kubernetes' authorisers, which means that the
+/// operator lacks a permission.
+///
+/// The status code is not enough: admission, quotas, LimitRanges, Pod Security and volumes that cannot grow also cause
+/// a 403, and then the object is at fault.
 fn is_rbac_denial(message: &str) -> bool {
     message.contains(" cannot ") && message.contains(" resource \"")
 }

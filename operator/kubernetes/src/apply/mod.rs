@@ -1,13 +1,17 @@
-//! The writes of children, keys and statuses to the API server.
+//! Writes generated objects (children), keys and statuses to the API server.
+//!
+//! `Writer` sends the requests, at a limited rate for each namespace. `StepExecutor` runs the steps of a plan that
+//! create keys, certificates and records. Each sort of object is written in its own way:
 //!
 //! ```text
-//! keys, records ──POST──▶ made once, "already exists" is read back
-//! children ──────server-side apply, forced──▶ closed disruption budgets, then in the order of ChildKind
-//! statuses ──────server-side apply of the status subresource──▶
-//! deletions ─────with uid and resourceVersion──▶
+//! keys, genesis records   POST; an existing object is read back and never overwritten
+//! children                forced server-side apply; disruption budgets that forbid eviction come first,
+//!                         and the rest follows in the order of ChildKind
+//! statuses                server-side apply of the status subresource
+//! deletions               DELETE, with the UID and resourceVersion as preconditions
 //! ```
 //!
-//! Invariant: nothing is written that is there already, so that an operator at rest is silent.
+//! Invariant: an object that is already up to date is not written again, so an idle operator makes no such writes.
 
 mod error;
 mod rate_limit;

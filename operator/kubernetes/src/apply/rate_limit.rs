@@ -6,21 +6,24 @@ use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Requests of one namespace in flight at the same time.
+/// The maximum number of concurrent API server requests for one namespace.
 pub(crate) const CONCURRENCY: usize = 8;
-/// The charge for a request besides its body: authorization, admission and a write to etcd.
+/// The bytes that the rate limiter charges for each request in addition to its body. They account for authorisation,
+/// admission and a write to etcd.
 pub(super) const REQUEST_BYTES: usize = 8 << 10;
-/// Requests and responses together.
+/// The sustained traffic that one namespace may cause, counting both requests and responses.
 const BYTES_PER_SECOND: u64 = 2 << 20;
-/// The debt up to which a request is sent at once.
+/// The burst allowance. Requests are not delayed while a namespace is at most this far ahead of its sustained rate.
 const BURST: Duration = Duration::from_millis(500);
 
-/// The moment at which each namespace is out of debt.
+/// Limits the API server traffic of each namespace. It stores, by namespace, the time at which the traffic charged so
+/// far will have drained from the leaky bucket.
 #[derive(Debug, Default)]
 pub(super) struct RateLimiter(Mutex<HashMap<String, Instant>>);
 
 impl RateLimiter {
-    /// Adds bytes to the debt of a namespace. Returns how long they have to wait for its earlier debt.
+    /// Charges `bytes` of traffic to a namespace. Returns how long the caller must wait before sending them, which
+    /// depends only on earlier charges.
     pub(super) fn charge(&self, namespace: &str, bytes: usize, now: Instant) -> Duration {
         let mut debts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         debts.retain(|_, end| *end > now);

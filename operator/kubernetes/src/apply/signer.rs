@@ -1,6 +1,7 @@
-//! Keys and certificates, made from the system's randomness and the keys of this namespace.
+//! Generates private keys, and signs certificates, certificate signing requests and attestations with the keys of one
+//! namespace.
 //!
-//! Invariant: a private key is in memory while it signs, and nowhere else but in its Secret.
+//! Invariant: a signing key stays in memory only for one round of writes, and is stored nowhere but in its Secret.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +26,8 @@ enum SubjectError {
     NoKey(Identity),
 }
 
-/// Signs for one namespace during one round of writes.
+/// Signs with the private keys of one namespace. It reads them from their Secrets on demand, and lives for one round of
+/// writes.
 #[derive(Debug)]
 pub(super) struct Signer<'a> {
     writer: &'a Writer,
@@ -51,7 +53,8 @@ impl<'a> Signer<'a> {
         }
     }
 
-    /// The private key of an identity, read once per round.
+    /// Returns the private key of `identity`, reading its Secret on first use. `what` names the operation in error
+    /// messages.
     async fn key(&self, what: &str, identity: &Identity) -> Result<Arc<PrivateKey>, WriteError> {
         let mut keys = self.keys.lock().await;
         if let Some(key) = keys.get(identity) {
@@ -73,7 +76,7 @@ impl<'a> Signer<'a> {
         Ok(key)
     }
 
-    /// Issues a certificate, in PEM.
+    /// Issues the ordered certificate and returns it in PEM format.
     pub(super) async fn issue(&self, order: &CertificateOrder) -> Result<String, WriteError> {
         let what = format!("issue the certificate of {} by {}", order.subject, order.issuer);
         let failed = |why: String| WriteError::Missing {
@@ -101,7 +104,8 @@ impl<'a> Signer<'a> {
         issued.map_err(|error| failed(error.to_string()))
     }
 
-    /// The public key that is certified: of a request from elsewhere, else of the subject's own key.
+    /// Returns the public key to certify. It comes from the order's certificate signing request if there is one, and
+    /// otherwise from the subject's key in this namespace.
     fn subject(&self, order: &CertificateOrder) -> Result<PublicKey, SubjectError> {
         match &order.request {
             Some(pem) => {
@@ -116,7 +120,8 @@ impl<'a> Signer<'a> {
         }
     }
 
-    /// Signs what an agency gives away; the record of it.
+    /// Signs the public facts that an agency or the registrar shares with others. Returns the text of the record that
+    /// stores the signatures.
     pub(super) async fn attest(&self, order: &AttestationOrder) -> Result<String, WriteError> {
         let what = format!("attest for {}", order.signer);
         let key = self.key(&what, &order.signer).await?;
@@ -127,7 +132,7 @@ impl<'a> Signer<'a> {
         Ok(record.to_text())
     }
 
-    /// Makes a certificate signing request.
+    /// Creates a certificate signing request for the order's identity, signed with that identity's key.
     pub(super) async fn request(&self, order: &RequestOrder) -> Result<String, WriteError> {
         let what = format!("make the certificate request of {}", order.identity);
         let key = self.key(&what, &order.identity).await?;

@@ -1,6 +1,7 @@
-//! The steps that make what cannot be made twice, or must be made by a key: keys, requests, certificates, records.
+//! Runs the steps of a plan that must happen only once or that need a private key. They create keys, certificate
+//! signing requests, certificates, attestations and genesis records.
 //!
-//! Steps of one kind are independent and run concurrently; kinds run in the plan's order.
+//! Consecutive steps of the same kind are independent and run concurrently. Different kinds run in the plan's order.
 
 use std::collections::BTreeMap;
 
@@ -24,33 +25,36 @@ use crate::lower::LoweringContext;
 use crate::names;
 use crate::secrets::KeyLocation;
 
-/// A step that failed.
+/// A step of the plan that failed, with its error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StepFailure {
-    /// The object whose step it was.
+    /// The manifest that the step belongs to, whose status reports the failure.
     pub object: ObjectRef,
     pub step: Step,
     pub error: WriteError,
 }
 
-/// Carries steps out in one namespace.
+/// Runs the steps of one namespace's plan that create keys, certificates and records.
 #[derive(Debug)]
 pub struct StepExecutor<'a> {
     pub writer: &'a Writer,
     pub namespace: &'a str,
-    /// The children that are there.
+    /// The generated objects that currently exist in the namespace.
     pub live: &'a LiveChildren,
     /// The observations on which the plan is based.
     pub observed: &'a Observed,
-    /// Where keys are.
+    /// The Secret that holds each identity's private key.
     pub locations: &'a BTreeMap<Identity, KeyLocation>,
-    /// Gives the objects created here the same metadata as lowered ones.
+    /// The context that builds Kubernetes objects, so that those created by steps get the same metadata as all other
+    /// generated objects.
     pub lowering: &'a LoweringContext<'a>,
 }
 
 impl StepExecutor<'_> {
-    /// Carries out those steps that are written one by one; the others are lowered to children. Returns how many were carried
-    /// out, and the failures.
+    /// Runs the steps that create keys, certificates and records, and stops after the first batch in which one fails.
+    /// Steps for files and processes are skipped, because the `lower` module turns them into objects.
+    ///
+    /// Returns the number of successful steps, and the failures.
     pub async fn execute_all(&self, steps: &[Step]) -> (usize, Vec<StepFailure>) {
         let signer = Signer::new(self.writer, self.namespace, self.observed, self.locations);
         let mut done = 0;
@@ -105,7 +109,8 @@ impl StepExecutor<'_> {
         })
     }
 
-    /// POSTs a new key. "Already exists" is read back by the next reconciliation, and never overwritten (spec/safety.md 1).
+    /// Generates a private key and creates its Secret. An existing Secret is never overwritten: the next reconciliation
+    /// reads it instead (spec/safety.md 1).
     async fn make_key(&self, order: &KeyOrder) -> Result<(), WriteError> {
         let name = names::key_secret(&order.identity);
         let pem = new_key(order)?;
@@ -149,7 +154,8 @@ impl StepExecutor<'_> {
         self.write_certificate_secret(subject, Some(certificate), request).await
     }
 
-    /// Signs and writes the record, in the form in which it is lowered ever after.
+    /// Signs the ordered attestations and stores them in the signer's ConfigMap, in the same form that later
+    /// reconciliations generate.
     async fn attest(&self, signer: &Signer<'_>, order: &AttestationOrder) -> Result<(), WriteError> {
         let record = signer.attest(order).await?;
         let Some(child) = self.lowering.attestations(&order.signer, &record) else {
@@ -163,7 +169,8 @@ impl StepExecutor<'_> {
         self.observed.identities.get(identity)
     }
 
-    /// Writes the Secret beside a key, in the form in which it is lowered ever after.
+    /// Writes the Secret with an identity's certificate and signing request, in the same form that later
+    /// reconciliations generate.
     async fn write_certificate_secret(
         &self,
         identity: &Identity,
@@ -177,7 +184,7 @@ impl StepExecutor<'_> {
         self.writer.child(self.namespace, &child, known).await
     }
 
-    /// POSTs the record of a genesis; one that is there must be the same.
+    /// Creates the ConfigMap that records a group's genesis. Fails if it already exists with a different document.
     async fn record(&self, record: &GenesisRecord) -> Result<(), WriteError> {
         let Some(child) = self.lowering.genesis(record) else {
             return Ok(());
@@ -206,13 +213,17 @@ impl StepExecutor<'_> {
     }
 }
 
-/// A kubelet never reads an immutable Secret again, so a running pod would keep the old key beside the new certificate. A listener's key
-/// is made again when its certificate is deleted too. The Secret of applications also takes the other files of their folder (ADR 0072).
+/// Returns whether the Secret with this identity's private key is created as immutable.
+///
+/// A key that can be replaced must be mutable: the kubelet never rereads an immutable Secret, so a running pod would
+/// combine the old key with the new certificate. This includes an RPC listener's key, which is regenerated if its
+/// certificate is deleted too. The SDK key's Secret also receives the other files of the SDK's folder (ADR 0072).
 const fn is_immutable(identity: &Identity) -> bool {
     !identity.kind().is_replaceable() && !matches!(identity, Identity::Listener(_))
 }
 
-/// The object of a step that is written by itself.
+/// Returns the manifest that a step belongs to, or `None` for the file and process steps, which `StepExecutor` does not
+/// run.
 pub fn object_of(step: &Step) -> Option<ObjectRef> {
     match step {
         Step::CreateKey(order) => Some(names::owner_of(&order.identity)),
@@ -225,7 +236,8 @@ pub fn object_of(step: &Step) -> Option<ObjectRef> {
     }
 }
 
-/// Labels a restored key, so that it is watched again. Its content is not touched.
+/// Adds the operator's labels to a key Secret that a user has restored, so that the watch sees it again. The Secret's
+/// data is not changed.
 pub(crate) async fn adopt_key(
     writer: &Writer,
     namespace: &str,

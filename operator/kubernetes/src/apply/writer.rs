@@ -1,4 +1,7 @@
-//! Requests with a timeout and a rate limit. Responses to writes are cached, so that the next round does not depend on the watch.
+//! Sends requests to the API server, with a timeout and a rate limit for each namespace.
+//!
+//! The response to a write is stored in the object cache, so the next round of a reconciliation sees the write without
+//! waiting for the watch.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -22,20 +25,20 @@ use crate::json::{self, Unparsed};
 use crate::names::MANAGER;
 use crate::response::{LINE_BYTES_MAX, is_too_long};
 
-/// How long one call may take.
+/// The timeout of one request to the API server.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// A kind of object in one namespace.
+/// The kind of Kubernetes object that a request addresses.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// The kind under which it is cached.
+    /// The kind under which such objects are stored in the cache.
     pub kind: Kind,
-    /// How the API server serves it.
+    /// The API group, version and resource name of the kind.
     pub resource: ApiResource,
 }
 
 impl Target {
-    /// Of a kind.
+    /// Returns the request target for objects of `kind`.
     pub fn of(kind: Kind) -> Self {
         let plural_of_manifest;
         let (group, version, name, plural) = match kind {
@@ -70,16 +73,18 @@ impl Target {
     }
 }
 
-/// The outcome of a POST.
+/// The outcome of a request to create an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CreateOutcome {
-    /// It was made.
+    /// The object was created.
     Created,
-    /// Something of that name was there already, and stays.
+    /// An object with that name already existed, and was left unchanged.
     AlreadyExists,
 }
 
-/// All writes to the API server go through this type.
+/// The rate-limited client through which reconciliations write objects, and read those that the cache lacks.
+///
+/// A request that is rejected, fails or times out returns a `WriteError`.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
@@ -94,7 +99,7 @@ impl std::fmt::Debug for Writer {
 }
 
 impl Writer {
-    /// A writer that stores responses in `cache`.
+    /// Creates a writer that stores the responses to its writes in `cache`.
     pub fn new(client: Client, cache: Arc<ObjectCache>) -> Self {
         Self {
             client,
@@ -103,7 +108,8 @@ impl Writer {
         }
     }
 
-    /// Waits for the namespace's turn, then sends the request. The timeout does not include that wait.
+    /// Waits for the namespace's rate limit, then sends the request. The outer error is a timeout, which does not count
+    /// that wait. The inner result is the API server's response.
     async fn send<T>(
         &self,
         namespace: &str,
@@ -117,7 +123,7 @@ impl Writer {
         }
         let response = tokio::time::timeout(TIMEOUT, request).await;
         let bytes = match &response {
-            // The causes repeat the message.
+            // Count the message twice, because the response repeats it in `details.causes`.
             Ok(Err(kube::Error::Api(status))) => 2 * status.message.len(),
             Ok(Err(error)) if is_too_long(error) => LINE_BYTES_MAX,
             _ => 0,
@@ -144,7 +150,7 @@ impl Writer {
         }
     }
 
-    /// Makes an object unless one of its name is there.
+    /// Creates the object `body`, unless an object with its name already exists.
     pub async fn create(&self, namespace: &str, target: &Target, body: &Value) -> Result<CreateOutcome, WriteError> {
         let Some(created) = self.post(namespace, target, body, PostParams::default()).await? else {
             return Ok(CreateOutcome::AlreadyExists);
@@ -153,7 +159,12 @@ impl Writer {
         Ok(CreateOutcome::Created)
     }
 
-    /// Asks whether a pod would be admitted, and stores nothing. Admission runs before the name is looked up, so that a name in use is no refusal.
+    /// Creates a pod as a dry run, which stores nothing. An existing pod with the same name is not an error, because
+    /// the API server runs admission before it checks the name.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the pod would not be admitted, or if the request fails.
     pub async fn dry_run_pod(&self, namespace: &str, pod: &Value) -> Result<(), WriteError> {
         let parameters = PostParams {
             dry_run: true,
@@ -164,7 +175,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Returns the object that was made; none when its name is in use.
+    /// Sends a POST request. Returns the created object, or `None` if its name is already in use.
     async fn post(
         &self,
         namespace: &str,
@@ -192,7 +203,7 @@ impl Writer {
         }
     }
 
-    /// Server-side apply, forced.
+    /// Writes an object with forced server-side apply, then caches and returns the response.
     async fn apply(
         &self,
         namespace: &str,
@@ -216,13 +227,21 @@ impl Writer {
         Ok(applied)
     }
 
-    /// Applies a child. `known` is the object that has its name, as far as the watches show one: before the first write the API
-    /// server is asked, because an object that is not the operator's is never written over.
+    /// Writes a generated object with server-side apply, after checking that it would not overwrite another owner's
+    /// object.
+    ///
+    /// `known` is the cached object with the same name. If it is `None`, the API server is asked first, because the
+    /// watches show only objects with the operator's label.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the existing object has another owner or is being deleted, or if a request fails.
     pub async fn child(&self, namespace: &str, child: &Child, known: Option<&LiveChild>) -> Result<(), WriteError> {
         self.child_as_stored(namespace, child, known).await.map(drop)
     }
 
-    /// The same; returns the object as admission has left it.
+    /// Writes a generated object with server-side apply, with the same ownership check as `child`. Returns the stored
+    /// object, including any changes by admission controllers.
     pub async fn child_as_stored(
         &self,
         namespace: &str,
@@ -252,7 +271,7 @@ impl Writer {
         }
     }
 
-    /// The object that has the name of a child, without its content; none when there is no such object.
+    /// Fetches the metadata of the existing object with `child`'s name. Returns `None` if there is no such object.
     async fn metadata(&self, namespace: &str, target: &Target, child: &Child) -> Result<Option<LiveChild>, WriteError> {
         let found = self
             .read::<PartialObjectMeta>(namespace, &target.resource, &child.name)
@@ -260,12 +279,14 @@ impl Writer {
         Ok(found.map(|object| LiveChild::new(child.kind, &child.name, json!({ "metadata": object.metadata }))))
     }
 
-    /// A JSON merge patch; `patch.metadata` names the uid or resourceVersion it holds for.
+    /// Applies a JSON merge patch to an object. A `uid` or `resourceVersion` in `patch.metadata` acts as a
+    /// precondition.
     pub async fn merge(&self, namespace: &str, target: &Target, name: &str, patch: &Value) -> Result<(), WriteError> {
         self.merge_as_stored(namespace, target, name, patch).await.map(drop)
     }
 
-    /// The same; returns the object as admission has left it.
+    /// Applies a JSON merge patch to an object. Returns the stored object, including any changes by admission
+    /// controllers.
     pub async fn merge_as_stored(
         &self,
         namespace: &str,
@@ -292,7 +313,7 @@ impl Writer {
         Ok(stored(&merged))
     }
 
-    /// Server-side apply of the status.
+    /// Writes an object's status subresource with forced server-side apply.
     pub async fn status(&self, namespace: &str, target: &Target, name: &str, body: &Value) -> Result<(), WriteError> {
         let what = describe("write the status of", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
@@ -313,7 +334,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Deletes exactly this version of exactly this object; that it is gone already is no failure.
+    /// Deletes an object, provided that it still has this UID and resource version. Succeeds if the object is already
+    /// gone.
     pub async fn delete(
         &self,
         namespace: &str,
@@ -329,7 +351,8 @@ impl Writer {
         self.delete_with(namespace, target, (name, uid), &parameters).await
     }
 
-    /// Removes a pod without waiting for its kubelet, so that its process may still run.
+    /// Force-deletes a pod with a grace period of zero. This does not wait for the kubelet, so the pod's process may
+    /// still be running afterwards.
     pub async fn abandon_pod(&self, namespace: &str, pod: &Entry) -> Result<(), WriteError> {
         let parameters = DeleteParams::background().grace_period(0).preconditions(Preconditions {
             uid: Some(pod.uid.clone()),
@@ -367,13 +390,13 @@ impl Writer {
         }
     }
 
-    /// Reads an object that the watches may not show; none when there is none.
+    /// Fetches an object from the API server, bypassing the cache. Returns `None` if it does not exist.
     pub async fn get(&self, namespace: &str, target: &Target, name: &str) -> Result<Option<Value>, WriteError> {
         let found = self.read::<DynamicObject>(namespace, &target.resource, name).await?;
         Ok(found.map(|object| json!(object)))
     }
 
-    /// The labels of a Secret, whose contents are not requested; none when there is no such Secret.
+    /// Fetches the labels of a Secret without its data. Returns `None` if the Secret does not exist.
     pub async fn secret_labels(
         &self,
         namespace: &str,
@@ -415,7 +438,7 @@ impl Writer {
         }
     }
 
-    /// Reads a whole pod; the cache keeps only some facts of it.
+    /// Fetches a complete pod from the API server. The cache keeps only a few fields of each pod.
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");
         let api: Api<Unparsed<Pod>> = Api::namespaced(self.client.clone(), namespace);
@@ -430,7 +453,7 @@ impl Writer {
         })
     }
 
-    /// Lists the quotas of a namespace.
+    /// Lists the ResourceQuotas of a namespace.
     pub async fn quotas(&self, namespace: &str) -> Result<Vec<ResourceQuota>, WriteError> {
         let what = "list ResourceQuotas";
         let api: Api<ResourceQuota> = Api::namespaced(self.client.clone(), namespace);
@@ -440,13 +463,13 @@ impl Writer {
         Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
-    /// Reads a Secret; `None` if it does not exist.
+    /// Fetches a Secret with its data. Returns `None` if it does not exist.
     pub async fn secret(&self, namespace: &str, name: &str) -> Result<Option<Secret>, WriteError> {
         self.read(namespace, &(), name).await
     }
 }
 
-/// Null if the response cannot be parsed.
+/// Returns the object in the response to a write as JSON, or null if it cannot be parsed.
 fn stored(response: &Unparsed<DynamicObject>) -> Value {
     response.parse().map(|object| json!(object)).unwrap_or_default()
 }

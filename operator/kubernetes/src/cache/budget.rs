@@ -1,5 +1,7 @@
-//! The memory that one namespace may take. Beyond it only names and versions are kept, and the namespace is not planned: a plan made
-//! from a part of its objects would take the rest for deleted.
+//! Limits the memory that the cached objects of one namespace may use.
+//!
+//! For objects beyond the limit, the cache keeps only names and versions. Such a namespace is not reconciled, because a
+//! plan made from some of its objects would treat the others as deleted.
 
 use std::collections::BTreeMap;
 
@@ -10,25 +12,30 @@ use althing_operator::plan::cost;
 use super::{Item, NamespaceObjects};
 use crate::child::{Child, ChildKind};
 
-/// The least that an object counts, so that the budget bounds their number too.
+/// The minimum charge for an object against the memory budget, so that the budget also limits the number of objects.
 const OBJECT_BYTES: usize = 1 << 10;
-/// The same for a manifest, which costs time at every reconciliation.
+/// The minimum charge for a manifest against the memory budget. It is higher than for other objects, because a manifest
+/// costs time in every reconciliation.
 const MANIFEST_BYTES: usize = 16 << 10;
-/// Names that are kept beyond the most objects that can fit.
+/// How many object names the cache keeps for a namespace, in addition to the largest number of objects that fit into
+/// its memory budget.
 const SPARE_NAMES: usize = 1024;
-/// The longest name that is kept. The API server bounds no name of a PodDisruptionBudget or an Event.
+/// The maximum length of a cached object's name. The API server does not limit the names of PodDisruptionBudgets and
+/// Events.
 const NAME_BYTES_MAX: usize = 253;
-/// Names the entry that stands for all objects of a kind whose names were not kept. Only a later list removes it. No object's name has a slash.
+/// The name of the placeholder entry that represents all objects of a kind whose names could not be cached. Only a
+/// later full list removes it. It cannot collide with a real name, which never contains a slash.
 pub(super) const OVERFLOW: &str = "~/overflow";
-/// The objects that are made for one Node, roughly.
+/// The approximate number of Kubernetes objects that are generated for one Node.
 const CHILDREN: usize = 10;
 
-/// Whether a name can be a key of the cache. Different names with invalid UTF-8 are equal in JSON.
+/// Returns whether an object name can be a cache key. It must be short and ASCII, because different names with invalid
+/// UTF-8 become equal in JSON.
 pub(super) const fn is_cacheable(name: &str) -> bool {
     name.len() <= NAME_BYTES_MAX && name.is_ascii()
 }
 
-/// Bytes for each namespace.
+/// The maximum memory, in bytes, for the cached objects of each namespace. The default is unlimited.
 #[derive(Clone, Copy, Debug)]
 pub struct MemoryBudget(pub usize);
 
@@ -49,19 +56,22 @@ pub struct BudgetExceeded {
 }
 
 impl MemoryBudget {
-    /// Stops counting at the limit, so that a flood of small objects does not take quadratic time.
+    /// Returns whether the sum of `sizes`, in bytes, fits into the budget. It stops adding at the limit, so that a
+    /// flood of small objects does not take quadratic time.
     pub(super) fn covers(self, mut sizes: impl Iterator<Item = usize>) -> bool {
         sizes.try_fold(self.0, usize::checked_sub).is_some()
     }
 
-    /// The number of entries from which not even names are kept.
+    /// Returns the number of cache entries in a namespace beyond which not even the names of further objects are kept.
     pub(super) const fn names_max(self) -> usize {
         self.0 / OBJECT_BYTES + SPARE_NAMES
     }
 
-    /// Stops rendering at the limit. Children repeat templates, trusted certificates and files, so small manifests can ask for gigabytes.
+    /// Collects lazily generated objects, and fails as soon as they and the `cached` objects exceed the budget.
+    /// Generated objects repeat templates, trusted certificates and files, so small manifests can expand to gigabytes.
     ///
-    /// Counts as the cache will after the writes: a namespace beyond its budget is not planned, so nothing would shrink the children again.
+    /// Sizes are counted as the cache will count them after the writes. Otherwise the writes could push the namespace
+    /// over its budget, where it is no longer reconciled and nothing would shrink the objects again.
     pub(crate) fn collect(
         self,
         cached: &NamespaceObjects,
@@ -84,8 +94,8 @@ impl MemoryBudget {
         Ok(collected)
     }
 
-    /// The bytes for all copies of genesis documents, which are in ConfigMaps. A quarter of the budget is kept for the rest of those,
-    /// and for objects that are not written yet.
+    /// Returns the bytes that are available for all copies of genesis documents, which are stored in ConfigMaps. A
+    /// quarter of the budget is reserved for the other contents of ConfigMaps and for objects that are not written yet.
     pub(crate) fn genesis_budget(self, cached: &NamespaceObjects) -> usize {
         let others = cached
             .values()
@@ -93,14 +103,17 @@ impl MemoryBudget {
         (self.0 - self.0 / 4).saturating_sub(others.map(|entry| entry.bytes).sum())
     }
 
-    /// Checks manifests with specs from records. A tenant can write those, and the cache has counted only their text.
+    /// Returns whether the manifests still fit into the budget after specs were restored from stored records, such as
+    /// the last accepted spec of an invalid manifest. A tenant can edit those records, and the cache has counted only
+    /// their text.
     pub fn covers_restored(self, manifests: &NamespaceManifests) -> bool {
         let consortiums = manifests.consortiums.values();
         template_copies(manifests.objects().map(|(_, it)| it)) <= self.0
             && self.covers(consortiums.map(|it| older_chain_keys(&it.spec) * MANIFEST_BYTES))
     }
 
-    /// The reason for which a namespace cannot be planned, if there is one.
+    /// Returns a message that explains why a namespace with these objects cannot be reconciled: an object is
+    /// unreadable, or the budget is exceeded. Returns `None` if it can be reconciled.
     pub fn refusal(self, objects: &NamespaceObjects) -> Option<String> {
         for entry in objects.values() {
             if let Item::Unreadable(kind, why) = &entry.item {
@@ -143,7 +156,8 @@ fn manifests(objects: &NamespaceObjects) -> impl Iterator<Item = &dyn Object> {
     })
 }
 
-/// An estimate. The plan and the keys hold copies before any child is counted.
+/// Estimates the bytes of all copies of `spec.template` that these manifests cause. The plan and the key Secrets hold
+/// such copies before any generated object is charged to the budget.
 fn template_copies<'a>(objects: impl Iterator<Item = &'a dyn Object>) -> usize {
     let mut largest = BTreeMap::new();
     let mut owners = 0;
@@ -164,14 +178,15 @@ fn template_copies<'a>(objects: impl Iterator<Item = &'a dyn Object>) -> usize {
     largest.values().sum::<usize>() * owners
 }
 
-/// Every key below the newest number is looked up at each reconciliation, so each counts as a manifest.
+/// Returns how many chain keys (root CA keys) have a lower number than the consortium's newest. Every reconciliation
+/// looks all of them up, so the budget charges each like a manifest.
 fn older_chain_keys(spec: &ConsortiumSpec) -> usize {
     let managed = spec.registrar.as_ref().and_then(|registrar| registrar.managed.as_ref());
     let newest = managed.and_then(|managed| managed.keys.iter().max());
     usize::from(newest.map_or(0, |number| u16::try_from(*number).unwrap_or(u16::MAX).saturating_sub(1)))
 }
 
-/// The part of the budget that an object takes.
+/// Returns the bytes that a cached object is charged against its namespace's memory budget.
 pub(super) fn bytes_of(item: &Item) -> usize {
     let bytes = match item {
         Item::Manifest(manifest) => {

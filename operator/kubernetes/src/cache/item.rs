@@ -30,11 +30,11 @@ const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
     Manifest(ManifestKind),
-    /// A child that is compared as a whole.
+    /// A generated object that is cached in full, for comparison with its desired state.
     Child(ChildKind),
-    /// A Secret, by its metadata.
+    /// A Secret, of which only the metadata is watched.
     Secret,
-    /// A pod of a node or of an agent.
+    /// The pod of a ledger node or of a bridge agent.
     Pod,
     /// A warning event about an operation that failed for an object.
     Warning(WarningKind),
@@ -70,24 +70,28 @@ impl From<&ObjectRef> for Kind {
 #[derive(Clone, Debug)]
 pub enum Item {
     Manifest(Manifest),
-    /// A manifest that cannot be parsed, and why. The rest of its namespace is planned without it.
+    /// A manifest that cannot be parsed, with the error message. The rest of its namespace is reconciled without it.
     SkippedManifest(ManifestKind, String),
-    /// A child: the JSON text of the object, because that is a fraction of its parsed size; of a StatefulSet also what its
-    /// controller says.
+    /// A generated object as JSON text, which takes a fraction of the memory of its parsed form. The last field is set
+    /// for a StatefulSet, and includes its controller's status.
     Child(ChildKind, Box<str>, Option<ObservedStatefulSet>),
     /// A Secret's metadata.
     Secret(SecretMetadata),
     Pod(Box<ObservedPod>),
-    /// The newest warning of this kind about an object; its entry has the object's name and the event's uid and version.
+    /// The newest warning Event of this kind about an object. The entry has the name of that object, but the UID and
+    /// resource version of the Event.
     Warning(WarningKind, WarningEvent),
-    /// An object beyond its namespace's budget.
+    /// A placeholder for an object whose content was discarded, because it did not fit into its namespace's memory
+    /// budget.
     Dropped(Kind),
-    /// A child or pod that cannot be parsed, or an object that is too long, and why.
+    /// A generated object or pod that cannot be parsed, or any object that is too large, with the reason. It prevents
+    /// the reconciliation of its namespace.
     Unreadable(Kind, String),
 }
 
 impl Item {
-    /// None for an event: no plan needs it.
+    /// Returns the placeholder for an object that cannot be parsed. Returns `None` for an Event, because planning does
+    /// not depend on Events.
     pub(super) fn unreadable(kind: Kind, why: String) -> Option<Self> {
         Some(match kind {
             Kind::Manifest(kind) => Self::SkippedManifest(kind, why),
@@ -101,25 +105,26 @@ impl Item {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogicalTime(pub(super) u64);
 
-/// The objects of one namespace.
+/// The cached objects of one namespace, by kind and name.
 pub type NamespaceObjects = BTreeMap<(Kind, String), Arc<Entry>>;
 
-/// One object.
+/// A cached Kubernetes object.
 #[derive(Clone, Debug)]
 pub struct Entry {
     pub name: String,
     pub uid: String,
-    /// Its version. Comparable as a number since Kubernetes 1.35; where it is none, the newest to arrive wins.
+    /// The object's `resourceVersion`. Since Kubernetes 1.35, versions can be compared as numbers. If they are not
+    /// numeric, the version that arrives last counts as the newest.
     pub resource_version: String,
     pub cached_at: LogicalTime,
-    /// Its part of the namespace's budget.
+    /// The bytes that this entry is charged against its namespace's memory budget.
     pub bytes: usize,
-    /// The rest.
+    /// The cached content of the object.
     pub item: Item,
 }
 
 impl Entry {
-    /// Of an object with this metadata.
+    /// Creates an entry for `item` with the name, UID and resource version from `metadata`.
     pub fn of(metadata: &ObjectMeta, item: Item) -> Self {
         Self {
             name: metadata.name.clone().unwrap_or_default(),
@@ -131,6 +136,7 @@ impl Entry {
         }
     }
 
+    /// Returns the kind of the cached object, even if its content was discarded or is unreadable.
     pub fn kind(&self) -> Kind {
         match &self.item {
             Item::Manifest(manifest) => Kind::Manifest(manifest.kind()),
@@ -143,7 +149,7 @@ impl Entry {
         }
     }
 
-    /// Of a manifest that can be read.
+    /// Returns the object's metadata if this entry is a readable manifest.
     fn metadata(&self) -> Option<&ObjectMeta> {
         match &self.item {
             Item::Manifest(manifest) => Some(manifest.metadata()),
@@ -151,7 +157,8 @@ impl Entry {
         }
     }
 
-    /// Whether somebody changed the manifest's spec, labels or annotations since, or began to delete it.
+    /// Returns whether this manifest's spec, labels, annotations or deletion timestamp differ from those of `known`. It
+    /// compares the metadata, whose generation reveals a changed spec.
     pub(super) fn is_changed_since(&self, known: &Self) -> bool {
         let user_metadata = |metadata: &ObjectMeta| ObjectMeta {
             managed_fields: None,
@@ -167,7 +174,8 @@ impl Entry {
     }
 }
 
-/// Whether one version of an object comes after another.
+/// Returns whether the resource version `version` is later than `known`. If either is not a number, any different
+/// version counts as later.
 pub(super) fn is_newer(version: &str, known: &str) -> bool {
     match (version.parse::<u64>(), known.parse::<u64>()) {
         (Ok(new), Ok(old)) => new > old,
@@ -175,23 +183,23 @@ pub(super) fn is_newer(version: &str, known: &str) -> bool {
     }
 }
 
-/// Whether one version comes before another, where versions are numbers.
+/// Returns whether the resource version `version` is earlier than `known`. Returns `false` if either is not a number.
 pub(super) fn is_older(version: &str, known: &str) -> bool {
     matches!((version.parse::<u64>(), known.parse::<u64>()), (Ok(new), Ok(old)) if new < old)
 }
 
-/// A Secret without its content.
+/// The cached metadata of a Secret, without its data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SecretMetadata {
     pub labels: BTreeMap<String, String>,
     pub annotations: BTreeMap<String, String>,
     pub owners: Vec<OwnerReference>,
-    /// Whether it is being deleted.
+    /// Whether the Secret is being deleted.
     pub is_terminating: bool,
 }
 
 impl SecretMetadata {
-    /// Read from its metadata.
+    /// Extracts the cached fields from a Secret's metadata.
     pub fn of(metadata: &ObjectMeta) -> Self {
         Self {
             labels: metadata.labels.clone().unwrap_or_default(),
@@ -202,7 +210,8 @@ impl SecretMetadata {
     }
 }
 
-/// The entry of a child. Managed fields and the status (except a volume claim's) are dropped: they are large and unused.
+/// Builds the cache entry of a generated object. It drops the managed fields and, except for a PersistentVolumeClaim,
+/// the status, which are large and unused. `facts` is the summary of a StatefulSet.
 pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
     object.metadata.managed_fields = None;
     if kind != ChildKind::PersistentVolumeClaim
@@ -214,23 +223,24 @@ pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<Obs
     Some(Entry::of(&object.metadata, Item::Child(kind, text, facts)))
 }
 
-/// Whether the StatefulSet controller has seen the newest template.
+/// The fields of a StatefulSet that determine whether, and from which template, a deleted pod is recreated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ObservedStatefulSet {
-    /// Only then does a deleted pod come back with that template.
+    /// Whether the StatefulSet controller has seen the latest spec. Only then is a deleted pod recreated from the
+    /// latest template.
     pub is_observed: bool,
     /// The revision of the template that new pods are made from.
     pub revision: Option<String>,
-    /// When a person restarted it last, as `kubectl rollout restart` notes it on the template.
+    /// The time of the last `kubectl rollout restart`, from the annotation on the pod template.
     pub restarted_at: Option<String>,
-    /// Whether it is to have no pod.
+    /// Whether the StatefulSet is scaled to zero replicas.
     pub is_scaled_down: bool,
-    /// Its finalizers, while it is being deleted.
+    /// The finalizers that the StatefulSet's deletion waits for, or `None` if it is not being deleted.
     pub deletion_waits_for: Option<Vec<String>>,
 }
 
 impl ObservedStatefulSet {
-    /// Read from the object.
+    /// Extracts the cached fields from a StatefulSet.
     pub fn of(set: &StatefulSet) -> Self {
         let observed = set.status.as_ref().and_then(|status| status.observed_generation);
         let deleted = set.metadata.deletion_timestamp.as_ref();
@@ -248,62 +258,66 @@ fn restarted_at(metadata: &ObjectMeta) -> Option<String> {
     metadata.annotations.as_ref()?.get(RESTARTED_AT).cloned()
 }
 
-/// A pod, cut down.
+/// The fields of a pod that the operator caches. The container fields describe the node's or agent's container, and
+/// ignore sidecars.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ObservedPod {
-    /// The labels that its StatefulSet and its Services find it by.
+    /// The labels by which the pod's StatefulSet and Services select it.
     pub selected_by: BTreeMap<String, String>,
-    /// The keys of the labels by which the Services of groups select it.
+    /// The keys of the pod's `serves.althing.dev/GROUP` labels, each of which puts it behind a group's Service.
     pub serves: BTreeSet<String>,
-    /// The restart that it was made after ([`ObservedStatefulSet::restarted_at`]).
+    /// The time of the last `kubectl rollout restart` before the pod was created. The pod inherits it from
+    /// [`ObservedStatefulSet::restarted_at`].
     pub restarted_at: Option<String>,
-    /// When it was made.
+    /// When the pod was created.
     pub created: Option<Timestamp>,
-    /// When its kubelet took it up: its volume was there by then.
+    /// When the kubelet accepted the pod (`status.startTime`). The pod's volume existed by then.
     pub started: Option<Timestamp>,
-    /// The taints that it tolerates.
+    /// The tolerations in the pod's spec.
     pub tolerations: Vec<Toleration>,
-    /// The annotation that says what it runs with.
+    /// The pod's `althing.dev/process` annotation: the settings that the node was started with, as JSON.
     pub process: Option<String>,
     pub address: Option<IpAddr>,
-    /// The machine it runs on.
+    /// The name of the machine (Kubernetes node) that the pod is scheduled on.
     pub machine: Option<String>,
-    /// Whether it is being deleted.
+    /// Whether the pod is being deleted.
     pub is_terminating: bool,
-    /// When its deletion should have ended; none if it is not being deleted, or already without a grace period.
+    /// When the grace period of the pod's deletion expires. `None` if the pod is not being deleted, or was already
+    /// force-deleted.
     pub deletion_due: Option<Timestamp>,
-    /// Whether its ledgers are only a copy of a store's, on a disk that goes with it.
+    /// Whether the pod's data volume is an `emptyDir`, which holds only a copy of the ledgers in an external database.
     pub has_disposable_disk: bool,
-    /// Whether its container runs, as far as the kubelet has reported.
+    /// Whether the container is running, according to the kubelet's last report.
     pub is_running: bool,
-    /// When its container started, if it runs.
+    /// When the container started, if it is running.
     pub running_since: Option<Timestamp>,
-    /// Whether its container was restarted several times, and its last complete run was short.
+    /// Whether the container was restarted at least twice and its last completed run was shorter than ten minutes,
+    /// which suggests a crash loop.
     pub ends_early: bool,
-    /// Whether it is ready.
+    /// Whether the pod's `Ready` condition is true.
     pub is_ready: bool,
-    /// Why its container waits or ended: reason and message.
+    /// The kubelet's reason and message, if the container is waiting or has terminated.
     pub waiting: Option<(String, String)>,
-    /// The revision of the template that it was made from.
+    /// The revision of the StatefulSet's template that the pod was created from.
     pub revision: Option<String>,
-    /// Since when it is ready.
+    /// When the pod became ready, or `None` if it is not ready.
     pub ready_since: Option<Timestamp>,
-    /// The image of its container, as the kubelet calls it.
+    /// The container's image, as the kubelet reports it.
     pub image: Option<String>,
-    /// How its container ended last, if it did.
+    /// A description of the container's last termination, if any: reason, exit code and last log line.
     pub last_termination: Option<String>,
-    /// Why it has no machine.
+    /// The scheduler's message, if the pod cannot be scheduled.
     pub unschedulable: Option<String>,
 }
 
-/// After so long a run, a kubelet no longer delays the next start of a container.
+/// How long a container must run before the kubelet resets its crash-loop back-off.
 pub(crate) const STEADY_RUN: SignedDuration = SignedDuration::from_mins(10);
 
-/// The reported length of a container's last log line.
+/// The maximum number of characters of a container's last log line that a status shows.
 const LOG_LINE_CHARS_MAX: usize = 300;
 
 impl ObservedPod {
-    /// Read from the object.
+    /// Extracts the cached fields from a pod.
     pub fn of(pod: &Pod) -> Self {
         let status = pod.status.clone().unwrap_or_default();
         let condition = |kind: &str| {
@@ -313,7 +327,7 @@ impl ObservedPod {
                 .find(|condition| condition.type_ == kind)
                 .cloned()
         };
-        // Others may have added containers of their own.
+        // Find the container by name, because sidecars may have been injected.
         let mut containers = status.container_statuses.iter().flatten();
         let container: Option<&ContainerStatus> =
             containers.find(|container| [CONTAINER, AGENT_CONTAINER].contains(&&*container.name));
@@ -368,13 +382,14 @@ impl ObservedPod {
         }
     }
 
-    /// Whether its kubelet starts its container again: it has run, and does not crash again and again.
+    /// Returns whether the kubelet can be expected to restart the container within this pod: the container has run
+    /// before, and is not in `CrashLoopBackOff`.
     pub fn is_restarted_in_place(&self) -> bool {
         let waits = self.waiting.as_ref().map(|(reason, _)| reason.as_str());
         self.machine.is_some() && self.last_termination.is_some() && waits != Some("CrashLoopBackOff")
     }
 
-    /// Whether the StatefulSet and the Services of this node find it.
+    /// Returns whether the pod has the labels by which the StatefulSet and Services of `node` select it.
     pub fn is_selected_as(&self, node: &NodeName) -> bool {
         self.selected_by == names::pod_selector(node)
     }
@@ -395,7 +410,8 @@ fn ends_early(container: &ContainerStatus) -> bool {
     container.restart_count >= 2 && length.is_some_and(|length| length < STEADY_RUN)
 }
 
-/// The last end of a container, in words that stay the same while it ends in the same way again and again.
+/// Describes a container's last termination, if any. The text omits timestamps, so it stays the same while the
+/// container keeps failing in the same way.
 fn last_termination(container: &ContainerStatus) -> Option<String> {
     let states = [container.state.as_ref(), container.last_state.as_ref()];
     let last_termination = states
@@ -409,8 +425,8 @@ fn last_termination(container: &ContainerStatus) -> Option<String> {
     Some(format!("{reason}, exit code {}{line}", last_termination.exit_code))
 }
 
-/// The last line that a container wrote, without its time and no longer than a person reads. A line of a log in JSON is no last word: a
-/// program that gives up says why in plain text.
+/// Returns the last line of a container's termination message, truncated and without its timestamp. Returns `None` if
+/// that line is a JSON log record, because a fatal error is printed as plain text.
 fn last_log_line(message: &str) -> Option<String> {
     let line = message.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
     if line.starts_with('{') {

@@ -1,4 +1,5 @@
-//! Reads which machines Karpenter wants to replace. It notes that on their NodeClaims, before it looks at any budget.
+//! Finds the machines that the Karpenter autoscaler wants to replace. Karpenter sets the `Drifted` condition on their
+//! NodeClaims before it considers any PodDisruptionBudget.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,17 +14,19 @@ use tracing::warn;
 use super::store::ObjectCache;
 use crate::queue::Queue;
 
-/// Polled, not watched: most clusters lack the kind, and a drift is not urgent.
+/// The interval between two lists of Karpenter's NodeClaims. They are polled instead of watched, because most clusters
+/// lack the kind and replacing a machine is not urgent.
 const INTERVAL: Duration = Duration::from_secs(30);
 const PAGE: u32 = 100;
 
-/// Keeps [`super::ObservedMachine::is_drifted`] up to date.
+/// Polls Karpenter's NodeClaims to keep [`super::ObservedMachine::is_drifted`] up to date, and enqueues the affected
+/// namespaces. Never returns.
 pub(super) async fn follow(client: Client, cache: Arc<ObjectCache>, queue: Arc<Queue>) -> super::StoreRestored {
     let kind = GroupVersionKind::gvk("karpenter.sh", "v1", "NodeClaim");
     let claims = Api::all_with(client, &ApiResource::from_gvk_with_plural(&kind, "nodeclaims"));
     loop {
         tokio::time::sleep(INTERVAL).await;
-        // Without an answer no machine counts as drifted, so that budgets close.
+        // If the list fails, no machine counts as drifted, so that PodDisruptionBudgets block evictions again.
         let drifted = match tokio::time::timeout(INTERVAL, drifted(&claims)).await {
             Ok(Ok(machines)) => machines,
             // Karpenter is not installed, or the administrator has withheld the right.

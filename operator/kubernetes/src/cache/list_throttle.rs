@@ -1,7 +1,7 @@
-//! Throttles the lists of Events and of isolated namespaces (ADR 0053).
+//! Throttles list requests for Events, and for namespaces that were moved to a watch of their own (ADR 0053).
 //!
-//! The API server has no watch cache for Events. A list with a field selector therefore reads every Event of its scope from etcd, however few
-//! it returns, and a tenant decides how many there are.
+//! The API server has no watch cache for Events. A list with a field selector therefore reads every Event of its scope
+//! from etcd, however few it returns, and a tenant decides how many there are.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,22 +13,26 @@ use tokio::time::{Instant, sleep_until};
 use super::paging::read_page;
 use super::stall::is_watch;
 
-/// The part of a request's duration that causes no pause.
+/// How long a list request for Events may take without delaying the next one.
 const FREE: Duration = Duration::from_millis(100);
-/// The pause, as a multiple of the rest.
+/// The pause after a slow list request, as a multiple of the time by which the request exceeded `FREE`.
 const PAUSE_FACTOR: u32 = 3;
-/// A request may also have waited for an API server that was down.
+/// The longest pause after a slow list request. It is capped because the request may only have waited for an API server
+/// that was down.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
 
-/// The earliest start of a scope's next list request. The lock is held during a request.
+/// The earliest time at which the next list request for a namespace, or for the cluster, may start. The lock is held
+/// during a request.
 type NextList = Arc<tokio::sync::Mutex<Instant>>;
 
-/// Allows one list request at a time in each scope, with a pause after a slow one for Events.
+/// Allows one list request at a time in each scope (a namespace or the whole cluster), and pauses after a slow request
+/// for Events.
 #[derive(Default)]
 pub(super) struct ListThrottle(Mutex<HashMap<(Option<String>, bool), NextList>>);
 
 impl ListThrottle {
-    /// Wraps a client of one namespace, or of all. Its watch requests do not wait, and other kinds do not wait for Events.
+    /// Returns a client whose list requests are throttled within `scope`, which is a namespace or `None` for the whole
+    /// cluster. Watch requests are not throttled, and lists of other kinds do not wait for lists of Events.
     pub(super) fn wrap(&self, client: Client, scope: Option<String>, is_events: bool) -> Client {
         let mut scopes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let next_list = Arc::clone(
@@ -44,7 +48,7 @@ impl ListThrottle {
                     return client.send(request).await;
                 }
                 let next_list = next_list.lock().await;
-                // A plan needs the other kinds, and their latency may be another tenant's doing.
+                // Only Events pause. Planning needs the other kinds, and another tenant may have caused their latency.
                 if is_events {
                     sleep_until(*next_list).await;
                 }
@@ -59,7 +63,8 @@ impl ListThrottle {
     }
 }
 
-/// Sets the pause when it is dropped, because a cancelled request has cost the API server time too.
+/// A guard for a list request in progress, which sets the pause before the next request when it is dropped. This also
+/// covers cancelled requests, which have cost the API server time too.
 struct InFlight<'a> {
     started: Instant,
     next_list: tokio::sync::MutexGuard<'a, Instant>,

@@ -1,7 +1,8 @@
-//! Watches that begin anew with a complete list: soon after each interruption, and every ten minutes.
+//! A watch that restarts with a full list every ten minutes, and soon after each interruption.
 //!
-//! A restore of etcd resets resource versions, and a watch that resumes from a later version receives nothing until that is reached
-//! again. A restore also interrupts every connection, so the next list detects it.
+//! The lists detect that etcd was restored from a backup. A restore rolls resource versions back, and a watch that
+//! resumes from a later version receives nothing until that version is reached again. A restore also interrupts every
+//! connection, so a list follows it.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
@@ -20,26 +21,32 @@ use super::stall::{is_stalled, stall_error};
 
 /// The longest time between two full lists.
 const RELIST_PERIOD: Duration = Duration::from_secs(600);
-/// How long a resumed watch runs until a list replaces it. kube's watcher cannot begin at a given version.
+/// How long a watch that was resumed at a given resource version runs before a full list replaces it. Such a watch
+/// cannot reconnect: it bypasses kube's watcher, which cannot start at a given version.
 const RESUMED_PERIOD: Duration = Duration::from_secs(60);
-/// How soon after an interruption everything is listed: late enough for an API server that only starts again.
+/// The delay between an interruption of a watch and the next full list. It gives a restarting API server time to come
+/// back.
 const RELIST_DELAY: Duration = Duration::from_secs(5);
-/// The same after a stall of the shared watch. A tenant can repeat that, and all namespaces then depend on these lists.
+/// The delay before the next full list after the cluster-wide watch has stalled. It is short because a tenant can stall
+/// the watch repeatedly, and all namespaces then depend on these lists.
 const STALL_DELAY: Duration = Duration::from_millis(200);
-/// Objects in a page of such a list. A tenant's 2,048 small objects would otherwise take 100 requests.
+/// The page size of the list that follows a stall of the cluster-wide watch. With the usual size, a tenant's 2,048
+/// small objects would take 100 requests.
 const STALL_PAGE: u32 = 500;
 
-/// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
+/// The minimum interval between full lists that are triggered on demand. One tenant can trigger them, and each list is
+/// a cost to all tenants.
 pub(super) const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
 
-/// The API server's store was restored while this process ran.
+/// Evidence that etcd was restored from a backup while the operator was running: an object's resource version has gone
+/// backwards.
 #[derive(Debug)]
 pub struct StoreRestored {
-    /// An object that shows it.
+    /// The kind, namespace and name of the object whose resource version went backwards.
     pub object: String,
-    /// Its version that was known.
+    /// The object's resource version in the cache, from before the restore.
     pub before: String,
-    /// The version that it has.
+    /// The older resource version that the API server now reports.
     pub now: String,
 }
 
@@ -55,22 +62,25 @@ impl Display for StoreRestored {
 
 type Events<K> = BoxStream<'static, watcher::Result<watcher::Event<K>>>;
 
-/// The event stream of one kind, with the timer of its next full list.
+/// The stream of watch events for one kind, with the timer for its next full list.
 pub(super) struct ListWatch<K> {
     api: Api<K>,
     config: watcher::Config,
     stream: Events<K>,
-    /// The watch from before the current list. It runs until that list ends, so that a long list delays no change.
+    /// The watch that was running before the current list started. It continues until that list ends, so that a slow
+    /// list delays no change.
     previous: Events<K>,
-    /// The namespaces that `config` excludes. `previous` may have begun before that.
+    /// The namespaces that the field selector in `config` excludes. The `previous` watch may predate an exclusion and
+    /// still deliver their objects.
     excluded: BTreeSet<String>,
-    /// Whether `stream` has ended its list.
+    /// Whether `stream` has finished its list and now delivers changes.
     is_watching: bool,
-    /// Whether the shared watch has stalled since the last complete list.
+    /// Whether the cluster-wide watch has stalled since the last full list. The next list then starts sooner and uses
+    /// larger pages.
     is_urgent: bool,
     period: Duration,
     next_list: Pin<Box<Sleep>>,
-    /// None while a list is under way.
+    /// When to check next whether an extra full list is needed. `None` while a list is in progress.
     next_check: Option<Instant>,
 }
 
@@ -97,7 +107,8 @@ where
         }
     }
 
-    /// Goes on without the objects of a namespace. If the last event was a change, its `version` lets the watch drop them at once.
+    /// Excludes a namespace from this watch. If the last event was a change, pass its resource `version`: the watch
+    /// then resumes there at once without the namespace. With `None`, a new list starts.
     pub(super) fn exclude(&mut self, namespace: &str, version: Option<String>) {
         let term = format!("metadata.namespace!={namespace}");
         let terms: Vec<_> = self.config.field_selector.take().into_iter().chain([term]).collect();
@@ -118,7 +129,8 @@ where
         }
     }
 
-    /// Watches from this version on with the current selectors, without a list. It cannot reconnect, so its end counts as a stall.
+    /// Starts a watch at the resource version `version` with the current selectors, without listing first. This watch
+    /// cannot reconnect, so its end is reported as a stall.
     fn resume(&self, version: String) -> Events<K> {
         let api = self.api.clone();
         let params = WatchParams {
@@ -149,12 +161,13 @@ where
             .boxed()
     }
 
-    /// Whether changes come from the previous watch, which may be ahead of the list or behind it.
+    /// Returns whether a full list is pending or in progress. Changes then come from the previous watch, which may be
+    /// ahead of the list or behind it.
     pub(super) const fn is_listing(&self) -> bool {
         !self.is_watching
     }
 
-    /// Closes the connections, which frees their buffers, and lists again after a pause.
+    /// Closes the watch connections, which frees their buffers, and schedules a full list after a pause.
     pub(super) fn suspend(&mut self) {
         (self.stream, self.previous) = (empty().boxed(), empty().boxed());
         (self.is_watching, self.next_check) = (false, None);
@@ -180,7 +193,8 @@ where
         self.next_list.as_mut().reset(Instant::now() + self.period);
     }
 
-    /// As [`Self::next`], with a new list whenever one `is_needed`.
+    /// Returns the next event like [`Self::next`]. While waiting, it calls `is_needed` periodically and starts a full
+    /// list if that returns `true`.
     pub(super) async fn next_or_list(&mut self, is_needed: impl Fn() -> bool) -> watcher::Result<watcher::Event<K>> {
         loop {
             let check = self.next_check;
@@ -203,7 +217,8 @@ where
         }
     }
 
-    /// The next event; `Event::Init` comes before each list is requested.
+    /// Returns the next watch event, and starts a full list when one is due. `Event::Init` is returned before each list
+    /// is requested.
     pub(super) async fn next(&mut self) -> watcher::Result<watcher::Event<K>> {
         loop {
             tokio::select! {

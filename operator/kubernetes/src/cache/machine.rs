@@ -1,4 +1,5 @@
-//! Whether a machine takes new pods, and whether it is about to be emptied.
+//! The cached state of a machine (a Kubernetes node): whether it accepts new pods, and whether it is about to be
+//! drained.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -7,7 +8,8 @@ use althing_operator::quantity;
 use k8s_openapi::api::core::v1::{Node, ResourceRequirements, Taint, Toleration};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
-/// The taints by which a machine is emptied: what Kubernetes itself, the Cluster Autoscaler and Karpenter put on it before they evict.
+/// The taints that announce a drain. Kubernetes, the Cluster Autoscaler and Karpenter put them on a machine before its
+/// pods are evicted.
 const DRAIN_TAINTS: [&str; 4] = [
     "node.kubernetes.io/unschedulable",
     "ToBeDeletedByClusterAutoscaler",
@@ -15,21 +17,22 @@ const DRAIN_TAINTS: [&str; 4] = [
     "karpenter.sh/disruption",
 ];
 
-/// The facts that keep new pods from a machine; none by default.
+/// The properties of a machine (a Kubernetes node) that can keep pods from being scheduled on it. The default value
+/// restricts nothing.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ObservedMachine {
-    /// Whether it is cordoned or about to be drained.
+    /// Whether the machine is cordoned or about to be drained.
     pub is_drained: bool,
-    /// Whether Karpenter wants to replace it. Its NodeClaim says so, not the machine.
+    /// Whether Karpenter wants to replace the machine. This comes from the `Drifted` condition of its NodeClaim.
     pub is_drifted: bool,
-    /// Its taints that keep pods away which do not tolerate them.
+    /// The machine's taints that prevent scheduling, which excludes `PreferNoSchedule` taints.
     pub taints: Vec<Taint>,
-    /// The resources that it has for all its pods.
+    /// The total resources that the machine offers to pods, by resource name.
     pub allocatable: BTreeMap<String, Quantity>,
 }
 
 impl ObservedMachine {
-    /// Read from the object.
+    /// Extracts the cached fields from a Kubernetes Node object.
     pub fn of(machine: &Node) -> Self {
         let spec = machine.spec.as_ref();
         let is_cordoned = spec.is_some_and(|spec| spec.unschedulable.unwrap_or_default());
@@ -50,7 +53,8 @@ impl ObservedMachine {
         }
     }
 
-    /// A resource of which a container requests more than the whole machine has, and that amount. A request that is left out is the limit.
+    /// Finds a resource of which `wanted` requests more than the whole machine has. Returns its name and the machine's
+    /// allocatable amount. An omitted request defaults to the limit.
     pub fn shortage(&self, wanted: &ResourceRequirements) -> Option<(&str, &str)> {
         self.allocatable.iter().find_map(|(resource, size)| {
             let request = wanted
@@ -63,14 +67,15 @@ impl ObservedMachine {
         })
     }
 
-    /// The first taint that a pod does not tolerate.
+    /// Returns the first taint of the machine that none of `tolerations` matches.
     pub fn untolerated_taint(&self, tolerations: &[Toleration]) -> Option<&Taint> {
         let is_tolerated = |taint: &Taint| tolerations.iter().any(|it| tolerates(it, taint));
         self.taints.iter().find(|taint| !is_tolerated(taint))
     }
 }
 
-/// As the scheduler compares them: no key is every key, no effect every effect.
+/// Returns whether a toleration matches a taint. As in the scheduler, an empty key or effect matches every key or
+/// effect.
 fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
     let any_or = |wanted: &Option<String>, found: &str| {
         let wanted = wanted.as_deref().unwrap_or_default();

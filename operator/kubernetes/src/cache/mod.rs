@@ -1,7 +1,16 @@
-//! The cache of watched objects: one map per namespace, so that a reconciliation reads a consistent snapshot.
+//! Watches the API server and caches the objects, in one map per namespace, so that a reconciliation reads a consistent
+//! snapshot.
 //!
-//! Invariants: it holds no private keys (Secrets are watched as metadata); an older version of an object never replaces a newer one, so a
-//! lagging watch does not hide the operator's writes; warnings about a pod are dropped once the pod appears.
+//! `watch` starts a `reflector` for each kind, which copies the events of a `list_watch` into the `store` and enqueues
+//! the changed namespaces. `item`, `warning`, `machine` and `karpenter` define what is cached. `budget`, `traffic`,
+//! `paging`, `stall` and `list_throttle` keep one namespace from exhausting the operator's memory or delaying the
+//! others.
+//!
+//! Invariants:
+//!
+//! - The cache holds no private keys, because only the metadata of Secrets is watched.
+//! - An older version of an object never replaces a newer one, so a lagging watch does not hide the operator's writes.
+//! - A warning that a pod could not be created is dropped once the pod appears.
 
 mod budget;
 mod item;

@@ -1,6 +1,7 @@
-//! Repeats a page that is too long with fewer objects.
+//! Retries a page of a list with a smaller page size when the response is too large.
 //!
-//! The list goes on in the same snapshot, and so reaches the large objects and their namespace. A tenant could hide them from a new list.
+//! The list continues in the same etcd snapshot, so it reaches the large objects and reveals their namespace. If the
+//! list started over, a tenant could hide those objects in the meantime.
 
 use std::sync::Arc;
 
@@ -12,10 +13,11 @@ use tower::BoxError;
 use super::stall::is_later_page;
 use crate::response::is_too_long;
 
-/// How many pages replace one that is too long. Later ones have the full size again.
+/// The number of smaller pages that replace an oversized page of a list. The pages after them have the full size again.
 const PARTS: u32 = 25;
 
-/// Wraps the client of one watcher. Requests without a page size, such as watches, pass unchanged.
+/// Returns a client, for use by one watcher, that retries oversized list pages with a smaller page size. Requests
+/// without a page size, such as watches, pass through unchanged.
 pub(super) fn split_long_pages(client: Client) -> Client {
     // The sizes of the next pages, last first.
     let sizes: Arc<Mutex<Vec<u32>>> = Arc::default();
@@ -51,7 +53,7 @@ pub(super) fn split_long_pages(client: Client) -> Client {
     Client::new(service, "")
 }
 
-/// Returns when the whole response has arrived.
+/// Sends a list request and buffers the whole response before returning it.
 pub(super) async fn read_page(client: &Client, request: hyper::Request<Body>) -> kube::Result<hyper::Response<Body>> {
     let (head, body) = client.send(request).await?.into_parts();
     Ok(hyper::Response::from_parts(head, body.collect_bytes().await?.into()))

@@ -1,7 +1,8 @@
-//! One watch of one kind: its objects go into the cache, and their namespaces into the queue.
+//! Runs the watch for one kind: stores its objects in the cache, and enqueues their namespaces for reconciliation.
 //!
-//! In a watch of all namespaces every change waits behind the bytes before it. A namespace that sends large objects or many bytes, or exceeds its budget, is
-//! therefore moved to a watch of its own for as long as the process runs (ADR 0046).
+//! A cluster-wide watch is a single stream, so one namespace's traffic delays the changes of all others. A namespace
+//! that sends large objects or many bytes, or exceeds its memory budget, is therefore *isolated*: it is moved to a
+//! watch of its own until the process exits (ADR 0046).
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -30,17 +31,23 @@ use super::traffic::Traffic;
 use crate::json::Unparsed;
 use crate::queue::Queue;
 
-/// The cost from which an object is large. A page of smaller ones stays within the bound on responses.
+/// The estimated parsed size of an object, in bytes, from which its namespace is moved to a separate watch. A page of
+/// smaller objects stays within the size limit for responses.
 const LARGE: usize = 512 << 10;
-/// The text of one object. Only escapes make one longer, and each watch keeps a buffer of the size of its longest object.
+/// The maximum length of one object's JSON text. Only escape sequences can make an object longer. The limit matters
+/// because each watch keeps a buffer as large as its longest object.
 const OBJECT_BYTES_MAX: usize = 2 << 20;
-/// Many small fields take longer to parse than their text suggests. This much of their cost counts as a byte of traffic.
+/// How many bytes of an object's estimated parsed size count as one byte of watch traffic. This accounts for objects
+/// with many small fields, which take longer to parse than their length suggests.
 const COST_PER_BYTE: usize = 16;
-/// Objects in a page of an isolated namespace. Many namespaces may list at once.
+/// The page size for listing a namespace that was moved to a separate watch. It is small because many such namespaces
+/// may be listed at once.
 const ISOLATED_PAGE: u32 = 1;
-/// How long the start waits for a list of Events. They only explain a pod's failure, and a tenant can make that list slow.
+/// How long the operator's startup waits for the initial list of Events. Events only explain why a pod fails, and a
+/// tenant can make that list slow.
 const WARNINGS_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// A namespaced Kubernetes resource type that a `Reflector` can watch.
 pub(super) trait WatchedResource:
     Resource<Scope = NamespaceResourceScope, DynamicType = ()> + DeserializeOwned + Clone + Debug + Send + Sync + 'static
 {
@@ -59,6 +66,7 @@ impl<K> WatchedResource for K where
 
 type ToEntry<K> = Arc<dyn Fn(&K) -> Option<Entry> + Send + Sync>;
 
+/// Keeps the cache up to date with the objects of one kind, and enqueues the namespaces in which they change.
 #[derive(Clone)]
 pub(super) struct Reflector<K> {
     pub client: Client,
@@ -66,7 +74,7 @@ pub(super) struct Reflector<K> {
     pub queue: Arc<Queue>,
     pub throttle: Arc<ListThrottle>,
     pub kind: Kind,
-    /// None for all namespaces.
+    /// The namespace to watch, or `None` for the whole cluster.
     pub scope: Option<String>,
     pub config: watcher::Config,
     pub read: ToEntry<K>,
@@ -74,17 +82,21 @@ pub(super) struct Reflector<K> {
 
 struct WatchState {
     first: Option<FirstList>,
-    /// The moment before the current list was requested.
+    /// The cache's logical time just before the current list was requested.
     list_started: LogicalTime,
     listed: BTreeSet<(String, String)>,
     traffic: Traffic,
-    /// Objects that only the previous watch has shown. It may have ended just before their deletion, so they need another list.
+    /// The namespace and name of each object that the previous watch delivered during a list, and that no list has
+    /// confirmed. That watch may have ended just before the object's deletion, so another list is needed.
     unconfirmed: BTreeSet<(String, String)>,
     isolated: BTreeSet<String>,
 }
 
 impl<K: WatchedResource> Reflector<K> {
-    /// Boxed, because it starts itself for each isolated namespace.
+    /// Runs the watch until it detects that etcd was restored. `first` tells the operator's startup that the initial
+    /// list has finished, and is `None` for a namespace that was moved to a separate watch.
+    ///
+    /// The future is boxed because it spawns itself for each such namespace.
     pub(super) fn run(self, first: Option<FirstList>) -> BoxFuture<'static, StoreRestored> {
         self.watch(first).boxed()
     }
@@ -148,7 +160,7 @@ impl<K: WatchedResource> Reflector<K> {
                 continue;
             };
             let is_unusable = object.bytes() > OBJECT_BYTES_MAX || !is_cacheable(&object.name_any());
-            // Its list may never end, so only this namespace waits for it.
+            // The namespace's list may never finish, so no other namespace must wait for it.
             if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
                 self.set_unlisted(&namespace);
@@ -182,7 +194,9 @@ impl<K: WatchedResource> Reflector<K> {
         self.scope.as_ref().is_none_or(|only| only == namespace) && !state.isolated.contains(namespace)
     }
 
-    /// The object's namespace, if its list may take long. A long name makes the URL of the next page invalid.
+    /// Returns the object's namespace if that namespace could hold up a list: the object is large or over the memory
+    /// budget, the namespace sends too much, or the object's name is unusable. An overlong name makes the URL of the
+    /// next page invalid.
     fn costly_namespace(&self, state: &WatchState, object: &Unparsed<K>) -> Option<String> {
         object.namespace().filter(|namespace| {
             object.cost() >= LARGE
@@ -269,7 +283,8 @@ impl<K: WatchedResource> Reflector<K> {
         None
     }
 
-    /// An event is kept under the name of the object that it is about.
+    /// Returns the name under which an object is cached. An Event is cached under the name of the object that it is
+    /// about.
     fn name(&self, object: &Unparsed<K>) -> String {
         let entry = matches!(self.kind, Kind::Warning(_)).then(|| self.entry(object));
         entry.flatten().map_or_else(|| object.name_any(), |entry| entry.name)
@@ -277,7 +292,7 @@ impl<K: WatchedResource> Reflector<K> {
 
     fn entry(&self, object: &Unparsed<K>) -> Option<Entry> {
         if object.bytes() > OBJECT_BYTES_MAX {
-            // Its watch is suspended, so even a manifest must refuse the whole namespace.
+            // The watch will be suspended, so even for a manifest the whole namespace must stop being reconciled.
             let why = format!(
                 "its JSON exceeds {} MiB; the operator's log names any other such object",
                 OBJECT_BYTES_MAX >> 20
@@ -317,7 +332,8 @@ impl<K: WatchedResource> Reflector<K> {
     }
 }
 
-/// A first list for which the start of the operator waits.
+/// A token for the initial list of one watch. The operator starts reconciling once `end` has been called on every
+/// token.
 pub(super) struct FirstList(Arc<AtomicUsize>, Arc<Notify>);
 
 impl FirstList {

@@ -1,7 +1,7 @@
-//! Detects a watch that cannot pass an event.
+//! Detects a stalled watch, which keeps reconnecting without getting past an event.
 //!
-//! The API server ends a watch without an error at an object that it cannot encode, such as one with deeply nested `managedFields`. kube's
-//! watcher then resumes from the same version, in a loop. Only a list gets past that event.
+//! The API server ends a watch without an error at an object that it cannot encode, such as one with deeply nested
+//! `managedFields`. kube's watcher then resumes from the same version, in a loop. Only a list gets past that event.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -10,14 +10,16 @@ use kube::Client;
 use kube::runtime::watcher;
 use tower::BoxError;
 
-/// A watch that lasted longer may have been ended by a proxy.
+/// A watch that ends without progress within this time counts as stalled. One that lasted longer may have been closed
+/// by a proxy.
 const EARLY_END: Duration = Duration::from_secs(5);
 
 #[derive(Debug, thiserror::Error)]
 #[error("the API server ends the watch without progress; its log may name an object that it cannot encode")]
 struct Stalled;
 
-/// Wraps the client of one watcher. A watch request fails if the same one has just been accepted.
+/// Returns a client, for use by one watcher, that fails with `Stalled` when a watch request repeats one that has only
+/// just been accepted.
 pub(super) fn detect_stalls(client: Client, config: &watcher::Config) -> Client {
     let timeout = Duration::from_secs(config.timeout.unwrap_or(u32::MAX).into());
     let window = EARLY_END.min(timeout / 2);
@@ -29,7 +31,7 @@ pub(super) fn detect_stalls(client: Client, config: &watcher::Config) -> Client 
             let last = || last_watch.lock().unwrap_or_else(PoisonError::into_inner);
             let uri = request.uri().clone();
             let started = Instant::now();
-            // Later pages keep the record, because the previous watch runs beside them.
+            // The later pages of a list do not reset `last_watch`, because the previous watch still runs beside them.
             if !is_later_page(&uri)
                 && last()
                     .take()

@@ -9,28 +9,29 @@ use super::item::{Entry, Item, Kind, LogicalTime, NamespaceObjects, is_newer, is
 use super::machine::ObservedMachine;
 use super::warning;
 
-/// Deleted objects that are remembered: more than are deleted while one answer is on its way.
+/// The number of recent deletions that the cache remembers. It must exceed the number of objects that are deleted while
+/// one response is in flight.
 const TOMBSTONES_MAX: usize = 4096;
 
-/// Everything that is watched, by namespace.
+/// The in-memory cache of all watched Kubernetes objects, by namespace.
 #[derive(Debug, Default)]
 pub struct ObjectCache {
-    /// Of each namespace.
+    /// The memory limit that applies to each namespace.
     pub budget: MemoryBudget,
     by_namespace: Mutex<HashMap<String, NamespaceObjects>>,
     /// Recently deleted objects. The response to a write may arrive after the deletion event of its object.
     tombstones: Mutex<VecDeque<Tombstone>>,
-    /// The kinds of a listed namespace whose last list was forbidden.
+    /// The pairs of namespace and kind whose last list request the API server denied.
     forbidden: Mutex<BTreeSet<(String, Kind)>>,
-    /// The kinds of a namespace whose own watch is suspended or has not ended its first list.
+    /// The pairs of namespace and kind whose separate watch is suspended or has not finished its initial list.
     unlisted: Mutex<BTreeSet<(String, Kind)>>,
-    /// The next [`LogicalTime`].
+    /// The counter that supplies the next [`LogicalTime`], by which cache operations are ordered.
     clock: AtomicU64,
-    /// The machines, where they are watched.
+    /// The cluster's machines (Kubernetes nodes) by name. Empty if machines are not watched.
     machines: Mutex<Arc<BTreeMap<String, ObservedMachine>>>,
 }
 
-/// An object that was deleted.
+/// The record of a deleted object, which keeps a late response from putting it back into the cache.
 #[derive(Debug)]
 struct Tombstone {
     uid: String,
@@ -39,7 +40,7 @@ struct Tombstone {
 }
 
 impl ObjectCache {
-    /// An empty one.
+    /// Creates an empty cache that limits each namespace to `budget`.
     pub fn with_budget(budget: MemoryBudget) -> Self {
         Self {
             budget,
@@ -51,7 +52,8 @@ impl ObjectCache {
         self.forbidden.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether the operator lacks its rights in a namespace, and therefore knows only a part of it.
+    /// Returns whether the operator lacks the permission to list some kind in a namespace, which leaves its cache
+    /// incomplete.
     pub fn is_forbidden(&self, namespace: &str) -> bool {
         self.forbidden().iter().any(|(of, _)| of == namespace)
     }
@@ -60,14 +62,16 @@ impl ObjectCache {
         self.unlisted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether a plan can be made: it needs every kind but warnings. Call this before [`Self::objects`], since a list may end between them.
+    /// Returns whether the cache of a namespace is complete enough to plan from: every kind except Events has been
+    /// listed. Call this before [`Self::objects`], because a list may finish between the two calls.
     pub fn is_listed(&self, namespace: &str) -> bool {
         self.unlisted()
             .iter()
             .all(|(of, kind)| of != namespace || matches!(kind, Kind::Warning(_)))
     }
 
-    /// Whether a new list of this kind would bring objects that were dropped and have room now.
+    /// Returns whether listing `kind` again would recover objects that were discarded for lack of memory and would fit
+    /// now. `covers` selects the namespaces to consider.
     pub(super) fn needs_list(&self, covers: impl Fn(&str) -> bool, kind: Kind) -> bool {
         self.by_namespace().iter().any(|(namespace, objects)| {
             let mut of_kind = objects
@@ -79,7 +83,7 @@ impl ObjectCache {
         })
     }
 
-    /// Advances the clock: the result is later than that of every cached entry.
+    /// Advances the cache's logical clock, and returns a time that is later than that of every cached entry.
     pub fn now(&self) -> LogicalTime {
         LogicalTime(self.clock.fetch_add(1, Ordering::AcqRel))
     }
@@ -88,12 +92,12 @@ impl ObjectCache {
         self.by_namespace.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The namespace as it is known now.
+    /// Returns a snapshot of the cached objects of a namespace.
     pub fn objects(&self, namespace: &str) -> NamespaceObjects {
         self.by_namespace().get(namespace).cloned().unwrap_or_default()
     }
 
-    /// The namespaces that hold anything.
+    /// Returns the namespaces that have at least one cached object.
     pub fn namespaces(&self) -> Vec<String> {
         self.by_namespace().keys().cloned().collect()
     }
@@ -102,18 +106,19 @@ impl ObjectCache {
         self.tombstones.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether this is what an object was before its deletion. One that only lost the labels by which it is watched may come back.
+    /// Returns whether `entry` is a stale version of an object that has since been deleted. A later version is not
+    /// stale: a watch also reports a deletion when an object only loses its labels, and that object may come back.
     fn is_deleted(&self, entry: &Entry) -> bool {
         let tombstones = self.tombstones();
         let mut same = tombstones.iter().filter(|tombstone| tombstone.uid == entry.uid);
         same.any(|tombstone| !is_newer(&entry.resource_version, &tombstone.version))
     }
 
-    /// The version that was known of an object before a complete list was requested, where the list has an older one. A list is never
-    /// older than what was known before it, so the store itself was restored.
+    /// Detects a restore of etcd. Returns the resource version that was cached for an object before `list_started`, if
+    /// the listed `entry` has an older one. Without a restore, a list is never older than what was known before it.
     pub fn version_before(&self, namespace: &str, entry: &Entry, list_started: LogicalTime) -> Option<String> {
         if matches!(entry.kind(), Kind::Warning(_)) {
-            // Many events are kept under the name of one object.
+            // Different Events are cached under the name of one object, so their versions prove nothing.
             return None;
         }
         let known = self.entry(namespace, entry.kind(), &entry.name);
@@ -133,7 +138,7 @@ impl ObjectCache {
             .and_then(|objects| objects.get(&(kind, name.to_owned())).cloned())
     }
 
-    /// Whether an object had no room in the budget.
+    /// Returns whether an object's content was discarded because it did not fit into the namespace's memory budget.
     pub(super) fn is_dropped(&self, namespace: &str, kind: Kind, name: &str) -> bool {
         let entry = self
             .entry(namespace, kind, name)
@@ -141,7 +146,8 @@ impl ObjectCache {
         entry.is_some_and(|it| matches!(it.item, Item::Dropped(_)))
     }
 
-    /// Returns false if the object was deleted, is cached at this or a newer version, or is an obsolete warning.
+    /// Stores an object, or a placeholder if it exceeds the memory budget. Returns `false` and stores nothing if the
+    /// object was deleted, is already cached at this or a newer version, or is an obsolete warning.
     pub fn put(&self, namespace: &str, mut entry: Entry) -> bool {
         entry.cached_at = self.now();
         let mut by_namespace = self.by_namespace();
@@ -188,7 +194,8 @@ impl ObjectCache {
         }
     }
 
-    /// Removes an object after a deletion event, and leaves a tombstone at this version.
+    /// Handles a deletion event: removes the object and leaves a tombstone at this resource version. Returns whether an
+    /// entry was removed.
     pub fn record_deletion(&self, namespace: &str, kind: Kind, name: &str, uid: &str, version: &str) -> bool {
         {
             let mut tombstones = self.tombstones();
@@ -206,7 +213,8 @@ impl ObjectCache {
         !is_late && self.remove(namespace, kind, name, Some(uid))
     }
 
-    /// Forgets an object; one of another uid that has taken its name stays.
+    /// Removes an object from the cache, and returns whether it did. If `uid` is given, an object with the same name
+    /// but another UID is kept.
     pub fn remove(&self, namespace: &str, kind: Kind, name: &str, uid: Option<&str>) -> bool {
         let mut by_namespace = self.by_namespace();
         let Some(objects) = by_namespace.get_mut(namespace) else {
@@ -225,8 +233,11 @@ impl ObjectCache {
         is_same
     }
 
-    /// After a complete list of one kind: whatever was not listed, and known before the list was requested, is gone. Returns the
-    /// namespaces that lost something.
+    /// Removes the objects of `kind` that a full list did not contain, unless they were cached after `list_started`.
+    /// Returns the namespaces that lost an object.
+    ///
+    /// `covers` selects the namespaces that the list covered, and `listed` holds the namespace and name of each listed
+    /// object.
     pub fn retain(
         &self,
         covers: impl Fn(&str) -> bool,
@@ -252,7 +263,7 @@ impl ObjectCache {
         changed
     }
 
-    /// Returns whether the machine has changed.
+    /// Updates the cached state of a machine, except for `is_drifted`. Returns whether the state has changed.
     pub fn set_machine(&self, machine: &str, mut facts: ObservedMachine) -> bool {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
@@ -265,7 +276,8 @@ impl ObjectCache {
         before.unwrap_or_default() != facts
     }
 
-    /// Marks exactly these machines as drifted. Returns those that have changed.
+    /// Records that Karpenter wants to replace exactly the machines in `drifted`. Returns the machines whose state has
+    /// changed.
     pub(super) fn set_drifted(&self, drifted: &std::collections::BTreeSet<String>) -> Vec<String> {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
@@ -281,12 +293,12 @@ impl ObjectCache {
         changed
     }
 
-    /// The machines; none where they are not watched.
+    /// Returns the cluster's machines (Kubernetes nodes) by name. The map is empty if machines are not watched.
     pub fn machines(&self) -> Arc<BTreeMap<String, ObservedMachine>> {
         Arc::clone(&self.machines.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The namespaces with a pod on this machine.
+    /// Returns the namespaces that have a cached pod on this machine.
     pub fn namespaces_on(&self, machine: &str) -> Vec<String> {
         let on_it =
             |entry: &Arc<Entry>| matches!(&entry.item, Item::Pod(pod) if pod.machine.as_deref() == Some(machine));

@@ -1,17 +1,20 @@
-//! Counts the bytes of each namespace in a watch. The budget does not bound them: it ignores changes, managed fields and most Events.
+//! Measures how many bytes each namespace contributes to a watch, to find namespaces that delay the others.
+//!
+//! The memory budget does not limit this traffic, because it ignores repeated changes, managed fields and most Events.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The bytes of one namespace in a list, or in the changes of one window, beyond which others no longer wait for it.
+/// The bytes that one namespace may contribute to a list, or to the changes within one `WINDOW`. Beyond that, it is
+/// moved to a separate watch.
 const BYTES_MAX: usize = 4 << 20;
 // A namespace that stays below it cannot make a page too long.
 const _: () = assert!(2 * BYTES_MAX < crate::response::LINE_BYTES_MAX);
-/// The least that an object counts, which bounds the number of pages.
+/// The minimum traffic that is counted for an object, which also limits the number of pages that a namespace can fill.
 const OBJECT_BYTES_MIN: usize = 2 << 10;
 const WINDOW: Duration = Duration::from_secs(2);
 
-/// The traffic since the start of the latest list.
+/// The bytes that each namespace has contributed to a watch, in the latest list and in recent changes.
 #[derive(Default)]
 pub(super) struct Traffic {
     listed: BTreeMap<String, usize>,

@@ -1,5 +1,7 @@
-//! Failures that controllers and kubelets report only in events: a refused pod never exists, an unprovisioned volume leaves only its claim,
-//! and a pod that its machine cannot start stays pending.
+//! Caches the warning Events that explain why a pod does not start.
+//!
+//! Controllers and kubelets report some failures only in Events. A rejected pod never exists, a volume that cannot be
+//! provisioned leaves only its claim, and a pod that the kubelet cannot start just stays pending.
 
 use althing_operator::name::NodeName;
 use jiff::Timestamp;
@@ -15,18 +17,18 @@ const NAME_BYTES_MAX: usize = 63;
 /// The warning events that the operator watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WarningKind {
-    /// The pod of a StatefulSet was refused.
+    /// A StatefulSet could not create its pod.
     PodCreation,
-    /// The volume of a claim was not made.
+    /// The volume of a PersistentVolumeClaim could not be provisioned.
     Provisioning,
-    /// A volume, a Secret or a ConfigMap of a pod was not mounted.
+    /// The kubelet could not mount a volume, Secret or ConfigMap of a pod.
     Mount,
-    /// The network of a pod was not made.
+    /// The kubelet could not create a pod's sandbox, which includes its network.
     SandboxCreation,
 }
 
 impl WarningKind {
-    /// Every kind.
+    /// All kinds of warning Events that the operator watches.
     pub const ALL: [Self; 4] = [
         Self::PodCreation,
         Self::Provisioning,
@@ -34,7 +36,7 @@ impl WarningKind {
         Self::SandboxCreation,
     ];
 
-    /// The reason of the events, and the kind of the objects that they are about.
+    /// Returns the `reason` and the `regarding.kind` that select the Events of this kind.
     pub const fn events(self) -> (&'static str, &'static str) {
         match self {
             Self::PodCreation => ("FailedCreate", "StatefulSet"),
@@ -48,7 +50,7 @@ impl WarningKind {
 /// A warning event about an operation that failed for an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WarningEvent {
-    /// The uid of the object.
+    /// The UID of the object that the Event is about.
     pub object: String,
     /// The time of the latest occurrence.
     pub at: Timestamp,
@@ -56,7 +58,8 @@ pub struct WarningEvent {
     pub message: String,
 }
 
-/// The entry of an event; none of one that says nothing, or is about a pod that cannot be a node's.
+/// Converts an Event to a cache entry. Returns `None` if the Event has no message, or names an object that cannot be
+/// one of the operator's.
 pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let regarding = event.regarding.as_ref()?;
     // The API server does not bound this name, and it is kept even beyond the budget. A slash could forge the overflow entry's name.
@@ -85,13 +88,15 @@ pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
 }
 
 impl WarningEvent {
-    /// Whether the pod was made since, in whole seconds: the API server's times are no finer.
+    /// Returns whether this warning occurred no later than the creation of `pod`. It compares whole seconds, which is
+    /// the resolution of creation timestamps.
     fn is_before(&self, pod: &ObservedPod) -> bool {
         pod.created.is_some_and(|made| self.at.as_second() <= made.as_second())
     }
 }
 
-/// Whether the pod that this warning is about was made after all. Events stay for an hour, and watches come in any order.
+/// Returns whether `entry` warns that a pod could not be created, although the pod has been created since. This happens
+/// because Events are kept for an hour, and different watches deliver in any order.
 pub(super) fn is_obsolete(objects: &NamespaceObjects, entry: &Entry) -> bool {
     let (Item::Warning(WarningKind::PodCreation, warning), Ok(node)) =
         (&entry.item, NodeName::new(entry.name.as_str()))
@@ -102,7 +107,8 @@ pub(super) fn is_obsolete(objects: &NamespaceObjects, entry: &Entry) -> bool {
     pod.is_some_and(|pod| matches!(&pod.item, Item::Pod(pod) if warning.is_before(pod)))
 }
 
-/// Removes what an event left earlier and nothing else would remove: an entry under another object's name, or a dropped one.
+/// Removes the entries that an earlier version of the Event `entry` left behind, and that nothing else would remove: an
+/// entry under another object's name, or a placeholder for discarded content.
 pub(super) fn remove_replaced(objects: &mut NamespaceObjects, entry: &Entry) {
     if matches!(entry.item, Item::Warning(..)) {
         objects.retain(|(kind, name), known| {
@@ -113,7 +119,7 @@ pub(super) fn remove_replaced(objects: &mut NamespaceObjects, entry: &Entry) {
     }
 }
 
-/// The warning that is past because this pod is there.
+/// Returns the cache key of the pod creation warning that the pod `entry` makes obsolete, if there is one.
 pub(super) fn obsoleted_by(objects: &NamespaceObjects, entry: &Entry) -> Option<(Kind, String)> {
     let Item::Pod(pod) = &entry.item else {
         return None;

@@ -1,4 +1,7 @@
-//! The watches: label-selected, Secrets as metadata, each object parsed by itself, so that one that cannot be read stalls no other namespace.
+//! Starts the watches for manifests, generated objects, pods, warning Events and machines.
+//!
+//! Generated objects and pods are selected by the operator's label, and only the metadata of Secrets is requested. Each
+//! object is parsed separately, so an unreadable one does not stall other namespaces.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -31,22 +34,24 @@ use crate::child::ChildKind;
 use crate::names::label;
 use crate::queue::Queue;
 
-/// Objects in one page of a list. A page is in memory before any budget applies; `paging` splits one that is too long.
+/// The number of objects in one page of a list. It is small because a page is held in memory before any budget applies.
+/// The `paging` module splits a page that is still too large.
 const PAGE: u32 = 20;
 
-/// The watches of one operator.
+/// A handle to the operator's running watches.
 #[derive(Debug)]
 pub struct Watches {
-    /// The tasks; one ends only when it sees that the store was restored.
+    /// The tasks that run the watches. A task returns only when it detects that etcd was restored from a backup.
     pub tasks: JoinSet<StoreRestored>,
-    /// Watches that have not had their first complete list.
+    /// The number of watches that have not finished their initial list.
     outstanding: Arc<AtomicUsize>,
-    /// Notified at the end of each first list.
+    /// Notified whenever a watch finishes its initial list.
     first_list: Arc<Notify>,
 }
 
 impl Watches {
-    /// Returns when the first lists have ended, except for slow ones of Events and those that only their own namespace waits for.
+    /// Waits until the watches have finished their initial lists. It does not wait for slow lists of Events, or for
+    /// namespaces that are too expensive to list with the others.
     pub fn listed(&self) -> impl Future<Output = ()> + use<> {
         let outstanding = Arc::clone(&self.outstanding);
         let first_list = Arc::clone(&self.first_list);
@@ -57,22 +62,23 @@ impl Watches {
         }
     }
 
-    /// A view for the readiness probe: how many watches have not had their first complete list.
+    /// Returns the shared count of watches that have not finished their initial list, for the readiness probe.
     pub fn outstanding(&self) -> Arc<AtomicUsize> {
         Arc::clone(&self.outstanding)
     }
 }
 
-/// The cluster-wide scope and the timeout of the watches.
+/// The options for starting the operator's watches.
 #[derive(Clone, Copy, Debug)]
 pub struct WatchOptions {
-    /// Whether the cluster's machines are watched.
+    /// Whether to watch the cluster's machines (Kubernetes nodes).
     pub machines: bool,
-    /// Seconds after which a watch is begun anew.
+    /// The timeout of a watch request in seconds, after which the watch reconnects.
     pub seconds: u32,
 }
 
-/// Starts every watch: over all namespaces, or over each of the given ones.
+/// Starts all watches for each of `namespaces`, or for the whole cluster if the slice is empty. The watches fill
+/// `cache` and push changed namespaces to `queue`.
 pub fn start(
     client: &Client,
     namespaces: &[String],
@@ -198,10 +204,12 @@ impl WatchBuilder {
         self.watches.tasks.spawn(reflector.run(Some(first)));
     }
 
-    /// Watches whether machines accept new pods: for a drain, the budget of one node at a time is opened.
+    /// Starts the watch of the cluster's machines. It reveals drains, during which the operator allows the eviction of
+    /// one ledger node at a time.
     fn machines(&mut self) {
         let mut list_watch = ListWatch::new(Api::<Machine>::all(split_long_pages(self.client.clone())), self.all());
-        // An unknown machine counts as open, so an earlier plan could delete a pod whose successor cannot start.
+        // Startup waits for this list. An unknown machine counts as schedulable, so an earlier plan could delete a pod
+        // whose replacement cannot start.
         let mut first = Some(FirstList::begin(&self.watches.outstanding, &self.watches.first_list));
         let cache = Arc::clone(&self.cache);
         let queue = Arc::clone(&self.queue);

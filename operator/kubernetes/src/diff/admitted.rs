@@ -1,7 +1,8 @@
-//! Tells the changes of admission, such as an image that a policy sends to a mirror, from a person's edits (ADR 0091).
+//! Distinguishes changes by mutating admission controllers, such as an image that is redirected to a mirror, from
+//! manual edits (ADR 0091).
 //!
-//! A write undoes an edit. A difference that is the same before and after each request of a write is made anew by the API server itself,
-//! so that writing again is of no use.
+//! Writing an object again undoes a manual edit. If the same difference exists before and after each request of a
+//! write, admission must be reintroducing it, so the operator accepts it and stops rewriting the object.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +13,19 @@ use super::{LiveChild, LiveChildren, Writes, compare};
 use crate::child::{Child, ChildKind};
 use crate::json::digest;
 
-/// How an object differs from the wanted child.
+/// How an object in the cluster differs from its desired state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deviation {
     None,
-    /// The digest of the fields that differ, and of their values.
+    /// The object differs only in fields that admission controllers may change. Holds a digest of those fields and
+    /// their values.
     Tolerable(B256),
-    /// The quorum, the data or the operator's own records depend on one of the fields.
+    /// The object differs in a field on which the quorum, the ledger data or the operator's own records depend.
     Intolerable,
 }
 
 impl Deviation {
+    /// Compares the `live` object with the desired `child`, and classifies the difference.
     pub fn of(child: &Child, live: &Value) -> Self {
         let found = compare::compare(child, live);
         if found.differs.is_empty() {
@@ -50,26 +53,29 @@ fn is_essential(kind: ChildKind, path: &str) -> bool {
     is_record || is_budget || FIELDS.iter().any(|field| path.starts_with(field))
 }
 
-/// The result of one write.
+/// What the write of an object revealed about changes by admission controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Nothing is to be excused.
+    /// There is no change by admission to accept: the stored object is as desired, or differs in an essential field.
     AsWritten,
-    /// The object differs in a new way: by admission, or by an edit in between. A second write tells.
+    /// The stored object differs in a new way, because of either admission or a concurrent edit. A second write will
+    /// show which.
     Unclear,
-    /// Admission makes this deviation.
+    /// Admission changes the object on every write. Holds the digest of the difference.
     Admitted(B256),
 }
 
 impl Effect {
-    /// `results` are the deviations of the responses, in order.
+    /// Determines whether admission changed a written object. `before` is the object before the write, if it existed.
+    /// `results` has the deviation of each response of the write, in order.
     pub fn of(child: &Child, before: Option<&LiveChild>, results: &[Deviation]) -> Self {
         let Some(last @ Deviation::Tolerable(deviation)) = results.last().copied() else {
             return Self::AsWritten;
         };
         let is_proven = match before {
             Some(before) => Deviation::of(child, before.body()) == last && results.iter().all(|it| *it == last),
-            // A new claim cannot be written again: it would be deleted and made anew for ever.
+            // A new PersistentVolumeClaim cannot be tested by a second write: it would be deleted and recreated for
+            // ever.
             None => child.kind == ChildKind::PersistentVolumeClaim,
         };
         if is_proven {
@@ -80,23 +86,27 @@ impl Effect {
     }
 }
 
-/// The children of a namespace that admission changes: the digests of the wanted body and of the deviation.
+/// The generated objects of a namespace that admission controllers are known to change, each with the digests of its
+/// desired body and of the difference.
 ///
-/// It is kept in memory only. An operator that starts learns it again from writes that change nothing.
+/// This is kept only in memory. After a restart, the operator learns it again from writes that change nothing.
 #[derive(Debug, Default)]
 pub struct Admitted(BTreeMap<(ChildKind, String), (B256, B256)>);
 
 impl Admitted {
+    /// Returns whether admission is not known to change any object.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
+    /// Records that admission changes `child`. `deviation` is the digest of the difference.
     pub fn insert(&mut self, child: &Child, deviation: B256) {
         self.0
             .insert((child.kind, child.name.clone()), (digest(&child.body), deviation));
     }
 
-    /// Drops the writes of children that are as admission left them, and forgets all others.
+    /// Removes from `writes` the objects that differ from their desired state only by a known admission change. Forgets
+    /// the recorded changes that no longer match.
     pub fn excuse(&mut self, writes: &mut Writes, children: &[Child], live: &LiveChildren) {
         self.0.retain(|at, (body, deviation)| {
             let child = children.iter().find(|child| child.at() == (at.0, at.1.as_str()));

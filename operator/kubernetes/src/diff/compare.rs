@@ -1,4 +1,5 @@
-//! Desired body against live object, field by field.
+//! Compares the desired body of an object with the live object, field by field, and builds merge patches that remove
+//! unwanted fields.
 
 use althing_operator::quantity;
 use serde_json::{Map, Value, json};
@@ -8,7 +9,8 @@ use super::shape::{self, Extras};
 use crate::child::{Child, ChildKind};
 use crate::names::annotation::INHERITED;
 
-/// The paths of the fields that differ, sorted; empty when nothing need be written.
+/// Returns the sorted paths of the fields in which `live` differs from the desired `child`. The result is empty if no
+/// write is needed.
 pub(super) fn differences(child: &Child, live: &Value) -> Vec<String> {
     let mut found = compare(child, live).differs;
     found.sort();
@@ -33,7 +35,8 @@ pub(super) fn compare<'a>(child: &Child, live: &'a Value) -> Comparison<'a> {
     found
 }
 
-/// A JSON merge patch that removes the unwanted fields that server-side apply would leave; `None` if there are none.
+/// Builds a JSON merge patch that removes the unwanted fields that server-side apply would leave in place. Returns
+/// `None` if there are none.
 pub(super) fn removal(child: &Child, live: &LiveChild) -> Option<Value> {
     let mut patch = removed(child.kind, "", &child.body, live.body());
     if is_wrongly_owned(child, live.body()) {
@@ -50,7 +53,8 @@ pub(super) fn removal(child: &Child, live: &LiveChild) -> Option<Value> {
     Some(patch)
 }
 
-/// The merge patch that gives an object which is no child these labels and annotations; none when it has them.
+/// Builds a merge patch that gives `live` the labels and annotations of `wanted`, or returns `None` if it has them
+/// already. This is for objects that are not written with server-side apply, such as key Secrets.
 pub fn metadata_patch(wanted: &Value, live: &Value) -> Option<Value> {
     let mut patch: Option<Value> = None;
     for map in ["labels", "annotations"] {
@@ -65,7 +69,8 @@ pub fn metadata_patch(wanted: &Value, live: &Value) -> Option<Value> {
     patch
 }
 
-/// Labels and annotations that came from a `spec.template` which no longer has them.
+/// Returns the labels and annotations that `live` inherited from `spec.template` and that are no longer wanted. Each
+/// item is `"labels"` or `"annotations"`, with a key.
 fn stale_metadata(wanted: &Value, live: &Value) -> Vec<(&'static str, String)> {
     let Some(note) = live["metadata"]["annotations"][INHERITED].as_str() else {
         return vec![];
@@ -80,7 +85,8 @@ fn stale_metadata(wanted: &Value, live: &Value) -> Vec<(&'static str, String)> {
     stale.map(|(map, key)| (map, key.to_owned())).collect()
 }
 
-/// Whether the child outlives its owner and its owner is referenced all the same, so that it would be collected.
+/// Returns whether an object that should outlive its manifest has an owner reference to it, and would therefore be
+/// garbage-collected.
 fn is_wrongly_owned(child: &Child, live: &Value) -> bool {
     let outlives = child.body.pointer("/metadata/ownerReferences").is_none();
     outlives && references(live).any(|reference| is_to(reference, &child.owner.uid))
@@ -97,11 +103,12 @@ fn is_to(reference: &Value, uid: &str) -> bool {
     reference.get("uid").and_then(Value::as_str) == Some(uid)
 }
 
+/// The differences that were found between a desired object and the live one.
 pub(super) struct Comparison<'a> {
     kind: ChildKind,
-    /// The paths that differ.
+    /// The dotted paths of the fields that differ.
     pub(super) differs: Vec<String>,
-    /// The live values at those of them that have any.
+    /// The live values of the fields that differ, omitting absent fields.
     pub(super) values: Vec<&'a Value>,
 }
 
@@ -118,7 +125,7 @@ impl<'a> Comparison<'a> {
         let is_right = match (desired, live) {
             (Value::Object(wanted), Some(Value::Object(found))) => return self.maps(path, wanted, found),
             (Value::Array(wanted), Some(Value::Array(found))) => return self.lists(path, wanted, found),
-            // An entry of a closed map is there or not, however empty it is.
+            // An empty value equals an absent one, except in `data`, where an empty file is still a file.
             (_, None | Some(Value::Null)) => is_empty(desired) && !path.starts_with("data."),
             (Value::String(wanted), Some(Value::String(found))) => {
                 wanted == found || shape::is_quantity(path) && quantity::is_same(wanted, found)
@@ -170,7 +177,8 @@ fn below(path: &str, key: &str) -> String {
     }
 }
 
-/// Absent, null and empty say the same, except `false` and `0`: a switch that is absent takes the API server's default.
+/// Returns whether a JSON value is equivalent to an absent field: it is null or empty. `false` and `0` are not, because
+/// an absent field takes the API server's default.
 fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -213,7 +221,7 @@ const fn is_scalar(value: &Value) -> bool {
     matches!(value, Value::Bool(_) | Value::Number(_) | Value::String(_))
 }
 
-/// The part of a merge patch for this path.
+/// Builds the part of a merge patch that removes the unwanted fields below `path`. Returns `None` if there are none.
 fn removed(kind: ChildKind, path: &str, desired: &Value, live: &Value) -> Option<Value> {
     match (desired, live) {
         (Value::Object(wanted), Value::Object(found)) => {
@@ -250,7 +258,8 @@ fn removed(kind: ChildKind, path: &str, desired: &Value, live: &Value) -> Option
     }
 }
 
-/// The live value without what is drift, and with what is wanted: a merge patch can only replace a list as a whole.
+/// Returns `live` with the unwanted fields removed and the desired ones set. A merge patch needs this complete value,
+/// because it can only replace a list as a whole.
 fn cleaned(kind: ChildKind, path: &str, desired: &Value, live: &Value) -> Value {
     match (desired, live) {
         (Value::Object(wanted), Value::Object(found)) => {

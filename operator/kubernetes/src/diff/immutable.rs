@@ -1,4 +1,5 @@
-//! Immutable fields: the API server would refuse every write that changes them.
+//! Finds differences in immutable fields. The API server would reject every write that changes them, so they are
+//! reported to the user instead.
 
 use std::cmp::Ordering;
 
@@ -13,7 +14,7 @@ const RECORD: &str = "it is a record and is kept as it is; restore it from a bac
 const CLASS: &str = "a volume keeps its class and its modes; put the manifest back, or move the data to a new node";
 const SIZE: &str = "a volume never shrinks; put the size of the manifest back";
 
-/// The fixed fields in which a live object differs, and what to do about each.
+/// Returns the path of each immutable field in which `live` differs from the desired `child`, with advice for the user.
 pub(super) fn conflicts(child: &Child, live: &Value) -> Vec<(String, &'static str)> {
     let desired = &child.body;
     match child.kind {
@@ -43,7 +44,8 @@ fn dotted(pointer: &str) -> String {
     pointer.trim_start_matches('/').replace('/', ".")
 }
 
-/// A headless Service stays headless, and one with an address keeps it.
+/// Returns a conflict if a Service would change between headless and having a cluster IP, which Kubernetes does not
+/// allow.
 fn service(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     let is_headless = |service: &Value| service.pointer("/spec/clusterIP").and_then(Value::as_str) == Some("None");
     if is_headless(desired) == is_headless(live) {
@@ -61,7 +63,8 @@ fn volume_claim(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
         .collect();
     let field = "/spec/resources/requests/storage";
     let size = |claim: &Value, field: &str| claim.pointer(field).and_then(Value::as_str).map(str::to_owned);
-    // The size of the volume counts, as far as it is known: a request that never came true may be lowered.
+    // Compare with the volume's actual capacity if it is known, because a request that was never fulfilled may be
+    // lowered.
     let has = size(live, "/status/capacity/storage").or_else(|| size(live, field));
     if let (Some(wanted), Some(has)) = (size(desired, field), has)
         && quantity::compare(&wanted, &has) == Some(Ordering::Less)
@@ -71,7 +74,8 @@ fn volume_claim(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     found
 }
 
-/// A ConfigMap or Secret that is immutable: its content and its being immutable are fixed.
+/// Returns a conflict if the live ConfigMap or Secret is immutable, and the desired one is mutable or has different
+/// data.
 fn immutable_data(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     let is_immutable = |object: &Value| object.get("immutable").and_then(Value::as_bool) == Some(true);
     match (is_immutable(desired), is_immutable(live)) {

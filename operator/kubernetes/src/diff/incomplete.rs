@@ -1,4 +1,4 @@
-//! A node of which an object could not be written, and how far that touches its next pod.
+//! Describes a node for which some generated object could not be written, and how that would affect its next pod.
 
 use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
@@ -7,19 +7,20 @@ use super::{LiveChildren, compare};
 use crate::child::{Child, ChildKind};
 use crate::names;
 
-/// The state of a node after a write that failed or is impossible.
+/// The state of a node for which some generated object could not be written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IncompleteNode {
-    /// The reason, for people.
+    /// The reason why the write failed, for display to the user.
     pub why: String,
-    /// Whether its StatefulSet has the wanted pod template all the same.
+    /// Whether the node's StatefulSet has the desired pod template despite the failed write.
     pub has_wanted_template: bool,
-    /// Kind and name of a mounted object that has other data than is wanted.
+    /// The kind and name of a ConfigMap or Secret that the pod mounts and whose data is out of date, if any.
     pub stale_mount: Option<String>,
 }
 
 impl IncompleteNode {
-    /// Compares the objects that the node's pod is made from with the wanted `children`.
+    /// Determines the effect of a failed write on `node`, by comparing its live StatefulSet and mounted objects with
+    /// the desired `children`. `why` describes the failure.
     pub fn of(node: &NodeName, why: String, children: &[Child], live: &LiveChildren) -> Self {
         let owner = ObjectRef::Node(node.clone());
         let mut own = children.iter().filter(|child| child.owner.object == owner);

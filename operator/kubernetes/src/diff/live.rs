@@ -1,4 +1,4 @@
-//! Children as the API server holds them.
+//! Generated objects as they currently exist in the cluster, as opposed to their desired state.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use serde_json::Value;
 use crate::child::ChildKind;
 use crate::names::label;
 
-/// Live children by kind and name.
+/// The generated objects that currently exist in a namespace, by kind and name.
 pub type LiveChildren = BTreeMap<(ChildKind, String), LiveChild>;
 
-/// One object of the API server.
+/// A generated object as it currently exists in the cluster.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LiveChild {
     pub kind: ChildKind,
@@ -19,7 +19,7 @@ pub struct LiveChild {
     body: Value,
 }
 
-/// A reference of an object to an owner.
+/// An entry of an object's `metadata.ownerReferences`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct OwnerReference<'a> {
     pub kind: &'a str,
@@ -28,7 +28,8 @@ pub(super) struct OwnerReference<'a> {
 }
 
 impl LiveChild {
-    /// An object as it was read. A Secret may hold its data or not; without it, its data is as good as absent.
+    /// Wraps an object that was read from the API server. If `body` is a Secret without its data, comparisons treat the
+    /// data as absent.
     pub fn new(kind: ChildKind, name: impl Into<String>, body: Value) -> Self {
         Self {
             kind,
@@ -37,28 +38,35 @@ impl LiveChild {
         }
     }
 
-    /// An object from its JSON text.
+    /// Parses an object from its JSON text.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `text` is not valid JSON.
     pub fn parse(kind: ChildKind, name: impl Into<String>, text: &str) -> Result<Self, serde_json::Error> {
         Ok(Self::new(kind, name, serde_json::from_str(text)?))
     }
 
-    /// The object.
+    /// Returns the whole object as JSON.
     pub const fn body(&self) -> &Value {
         &self.body
     }
 
+    /// Returns the object's UID, or an empty string if it has none.
     pub fn uid(&self) -> &str {
         self.metadata("uid").and_then(Value::as_str).unwrap_or_default()
     }
 
+    /// Returns the object's resource version, or an empty string if it has none.
     pub fn resource_version(&self) -> &str {
         self.metadata("resourceVersion")
             .and_then(Value::as_str)
             .unwrap_or_default()
     }
 
-    /// Whether it is a Pending claim without a volume, a data source or a selector. A claim with one of those may be Pending until a pod
-    /// uses it, and then has data.
+    /// Returns whether this is a PersistentVolumeClaim that cannot hold data yet: it is `Pending` and has no volume
+    /// name, data source or selector. A claim with one of those may stay `Pending` until a pod uses it, and then has
+    /// data.
     pub fn is_empty_claim(&self) -> bool {
         let phase = self.body.pointer("/status/phase").and_then(Value::as_str);
         self.kind == ChildKind::PersistentVolumeClaim
@@ -68,21 +76,22 @@ impl LiveChild {
                 .all(|field| self.body["spec"][field].is_null())
     }
 
-    /// Whether it is being deleted.
+    /// Returns whether the object is being deleted.
     pub fn is_terminating(&self) -> bool {
         self.metadata("deletionTimestamp").is_some_and(|time| !time.is_null())
     }
 
+    /// Returns the value of the label `key`, if the object has it.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.metadata("labels")?.get(key)?.as_str()
     }
 
-    /// The object its labels name as its owner.
+    /// Returns the manifest that the object's labels name as its owner, if any.
     pub fn owner(&self) -> Option<ObjectRef> {
         ObjectRef::new(self.label(label::KIND)?, self.label(label::OWNER)?)
     }
 
-    /// The uid of its controller.
+    /// Returns the UID in the object's controller reference, if it has one.
     pub fn controller_uid(&self) -> Option<&str> {
         self.controller().map(|owner| owner.uid)
     }

@@ -1,18 +1,21 @@
-//! Compares desired and live children to derive writes, conflicts and deletions. Pure.
+//! Compares the desired generated objects (children) with those in the cluster, and derives the writes, deletions and
+//! conflicts. This module does no I/O.
 //!
 //! ```text
-//! children (crate::lower) ─┐        ┌─ apply      missing, or a field we want differs
-//! live ────────────────────┼─▶ writes ┼─ delete     ours, its owner was lowered completely, and no longer wanted
-//!                          │        ├─ conflicts  what the API server would refuse for ever
-//!                          │        ├─ taken      another owner's object of that name
-//!                          │        └─ leaving    being deleted: it is made again when it is gone
+//! desired ─┬─▶ writes ─┬─ apply        the object is missing, or a field differs
+//! live ────┘           ├─ delete       all objects of its owner were generated, and it is not among them
+//!                      ├─ conflicts    an immutable field differs
+//!                      ├─ taken        the name belongs to another owner
+//!                      └─ terminating  the object is being deleted, and is recreated once it is gone
 //! ```
 //!
 //! Invariants:
+//!
 //! - Unchanged objects are not written, so a converged cluster receives no writes.
-//! - Changes by admission are left as they are, once a write has proved them to be that (`admitted`).
+//! - A change by an admission controller is accepted once a write has proved its origin (see `admitted`).
 //! - Objects of other owners are never overwritten.
-//! - No Secret, genesis, bound claim or StatefulSet of a node is ever deleted here: keys and data outlive manifests, and only the plan stops a node.
+//! - No Secret, genesis record, bound PersistentVolumeClaim or node's StatefulSet is ever deleted here. Keys and data
+//!   outlive manifests, and only the plan stops a node.
 
 mod admitted;
 mod compare;
@@ -43,22 +46,22 @@ use crate::names::{self, annotation, label};
 pub use incomplete::IncompleteNode;
 pub use ownership::{Ownership, ownership, remedy};
 
-/// The writes that bring children to their desired state.
+/// The writes that bring a namespace's generated objects to their desired state, and the obstacles to doing so.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Writes {
-    /// In the order they are applied.
+    /// The objects to create or update, in the order in which they are applied.
     pub apply: Vec<Apply>,
     pub delete: Vec<Delete>,
-    /// Differences that no write can repair.
+    /// The differences in immutable fields, which no write can repair.
     pub conflicts: Vec<Conflict>,
-    /// Names that are another owner's.
+    /// The desired objects whose names belong to another owner.
     pub taken: Vec<NameTaken>,
-    /// Children that are wanted and being deleted at present, with their owners.
+    /// The kind, name and owning manifest of each desired object that is currently being deleted.
     pub terminating: Vec<(ChildKind, String, ObjectRef)>,
 }
 
 impl Writes {
-    /// Whether everything is as it should be.
+    /// Returns whether all objects are in their desired state, with nothing to write or report.
     pub const fn is_empty(&self) -> bool {
         self.apply.is_empty()
             && self.delete.is_empty()
@@ -68,25 +71,26 @@ impl Writes {
     }
 }
 
-/// A child to apply.
+/// A generated object that must be created or updated.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Apply {
     pub child: Child,
-    /// Sent first, as a JSON merge patch: takes away what server-side apply would leave, because others added it. Holds the
-    /// uid and the version it was made for.
+    /// A JSON merge patch to send first. It removes fields that other clients added, which server-side apply would
+    /// leave in place. It has the live object's UID and resource version as preconditions.
     pub removal: Option<Value>,
-    /// The fields that differ; empty when the child is missing. Never a value: a Secret's fields are named here too.
+    /// The paths of the fields that differ, or none if the object does not exist. Values are omitted, because the
+    /// object may be a Secret.
     pub differs: Vec<String>,
 }
 
-/// A child to delete, exactly as it was seen.
+/// A generated object to delete, provided that it has not changed since it was observed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Delete {
     pub kind: ChildKind,
     pub name: String,
-    /// The precondition on its uid.
+    /// The UID that the object must still have for the deletion to succeed.
     pub uid: String,
-    /// The precondition on its version.
+    /// The resource version that the object must still have for the deletion to succeed.
     pub resource_version: String,
 }
 
@@ -101,40 +105,41 @@ impl Delete {
     }
 }
 
-/// Whether a field of a claim decides which volume it gets: such a field cannot be changed, but a claim without a volume can be made again.
+/// Returns whether this field of a PersistentVolumeClaim determines which volume it gets. Such a field cannot be
+/// changed, but a claim that has no volume yet can be recreated.
 fn selects_volume(field: &str) -> bool {
     field.starts_with("spec.") || field.ends_with(annotation::STORAGE_CLASS)
 }
 
-/// A difference in an immutable field.
+/// A difference between the desired and the live object in an immutable field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{kind} {name}: {field} differs and cannot be changed; {remedy}")]
 pub struct Conflict {
-    /// The kind of child.
+    /// The kind of the object whose immutable field differs.
     pub kind: ChildKind,
     pub name: String,
     pub owner: Owner,
     pub field: String,
-    /// The next step for a person.
+    /// Advice for the user on how to resolve the conflict.
     pub remedy: &'static str,
 }
 
-/// A name that is another owner's.
+/// A desired object that cannot be written, because its name belongs to another owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{kind} {name} is {by}; it is not touched: {remedy}")]
 pub struct NameTaken {
-    /// The kind of child.
+    /// The kind of the object whose name is taken.
     pub kind: ChildKind,
     pub name: String,
-    /// The owner that requires the name.
+    /// The manifest that needs the name and cannot have it.
     pub owner: Owner,
     /// A description of the current owner.
     pub by: String,
-    /// The next step for a person.
+    /// Advice for the user on how to resolve the name collision.
     pub remedy: String,
 }
 
-/// Computes the writes that turn the live children into the desired ones.
+/// Computes the writes that turn the `live` objects into the desired `children`.
 pub fn writes(children: &[Child], live: &LiveChildren) -> Writes {
     let mut writes = Writes::default();
     let mut claimed: BTreeMap<(ChildKind, &str), Vec<&Child>> = BTreeMap::new();
@@ -144,7 +149,7 @@ pub fn writes(children: &[Child], live: &LiveChildren) -> Writes {
     let mut wanted: BTreeMap<(ChildKind, &str), &Child> = BTreeMap::new();
     for (at, mut claimants) in claimed {
         let found = live.get(&(at.0, at.1.to_owned()));
-        // The owner that has the name keeps it; of newcomers the first by owner gets it.
+        // If several manifests want one name, its current owner keeps it. Otherwise the first in sort order gets it.
         let has_it = |child: &Child| found.is_some_and(|live| ownership(child, live) == Ownership::Owned);
         claimants.sort_by_key(|child| (!has_it(child), &child.owner));
         let mut claimants = claimants.into_iter();
@@ -216,14 +221,16 @@ impl Writes {
         }
     }
 
-    /// A pod is not made from another owner's Secret or ConfigMap: whose name is taken gets no new StatefulSet.
+    /// Drops the StatefulSet write of every manifest that has a name collision, so that no pod mounts another owner's
+    /// Secret or ConfigMap.
     fn withhold_pods(&mut self) {
         let lacking: BTreeSet<&Owner> = self.taken.iter().map(|taken| &taken.owner).collect();
         self.apply
             .retain(|apply| apply.child.kind != ChildKind::StatefulSet || !lacking.contains(&apply.child.owner));
     }
 
-    /// Deletes all children of the agents that may not run. Their keys are no children.
+    /// Adds deletions for the generated objects of the bridge agents that are not among the planned `agents`. Their key
+    /// Secrets are kept.
     pub fn stop_agents(&mut self, manifests: &NamespaceManifests, agents: &Agents, live: &LiveChildren) {
         let is_unwanted = |child: &LiveChild| {
             let ObjectRef::Bridge(bridge) = child.owner()? else {
@@ -241,10 +248,11 @@ impl Writes {
     }
 
     fn prune(&mut self, children: &[Child], wanted: &BTreeMap<(ChildKind, &str), &Child>, live: &LiveChildren) {
-        // A held node is lowered to its closed budget alone, and its pod still needs everything else.
+        // Prune only for owners whose objects were all generated. A node that could not be planned gets only its
+        // PodDisruptionBudget, but its pod still needs everything else.
         let is_complete = |child: &&Child| match child.owner.object {
             ObjectRef::Node(_) => child.kind == ChildKind::StatefulSet,
-            // One agent may be held while the others are lowered.
+            // One agent of a bridge may be missing from the plan while the others are generated.
             ObjectRef::Bridge(_) => false,
             _ => true,
         };
@@ -261,7 +269,8 @@ impl Writes {
     }
 }
 
-/// True for kinds that can be recreated from manifests at any time and deleted without stopping a node.
+/// Returns whether unwanted objects of this kind are deleted automatically. That holds for kinds that can be recreated
+/// from manifests at any time, and deleted without stopping a node.
 const fn may_be_pruned(kind: ChildKind) -> bool {
     match kind {
         ChildKind::ServiceAccount

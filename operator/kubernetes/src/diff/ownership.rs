@@ -1,22 +1,24 @@
-//! Ownership of live objects.
+//! Decides whether an existing object belongs to the manifest that wants its name, and may therefore be overwritten.
 
 use super::LiveChild;
 use crate::child::{Child, ChildKind};
 use crate::names::label;
 
-/// Whether a live object is the desired child of the same name.
+/// Whether an existing object belongs to the manifest that wants to write an object of the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ownership {
-    /// It is the child, however somebody edited it.
+    /// The object belongs to the manifest, even if somebody has edited it.
     Owned,
-    /// It is being deleted.
+    /// The object is being deleted, and cannot be written until it is gone.
     Terminating,
-    /// It is another owner's: who, in words.
+    /// The object belongs to another owner, which the text describes.
     Foreign(String),
 }
 
-/// Determines ownership by the controller reference. Without one (the child outlives its owner, or the reference was removed), the labels
-/// decide. An object with neither is foreign, even if its content matches.
+/// Determines whether `live` belongs to the owner of `child`.
+///
+/// The controller reference decides. If there is none, because the object outlives its owner or the reference was
+/// removed, the labels decide. An object with neither is foreign, even if its content matches.
 pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
     if live.is_terminating() {
         return Ownership::Terminating;
@@ -25,7 +27,7 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
     let name = child.owner.object.name();
     match live.controller() {
         Some(controller) if controller.uid == child.owner.uid => Ownership::Owned,
-        // Its owner was deleted and made again: the garbage collector is about to take it.
+        // The owner was deleted and recreated, so the garbage collector is about to delete this object.
         Some(controller) if controller.kind == kind && controller.name == name => {
             Ownership::Foreign(format!("of an earlier {kind}/{name} and about to be collected"))
         }
@@ -42,7 +44,8 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
     }
 }
 
-/// Says what to do when the name of this child is taken. A claim may hold a restored ledger, so its removal is never advised.
+/// Returns advice for the user when the name of `child` is taken. It never advises deleting a PersistentVolumeClaim,
+/// which may hold a restored ledger.
 pub fn remedy(child: &Child) -> String {
     let owner = &child.owner.object;
     if child.kind != ChildKind::PersistentVolumeClaim {

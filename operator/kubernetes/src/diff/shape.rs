@@ -1,9 +1,12 @@
-//! Field semantics of Kubernetes objects: keyed lists, closed maps, and strings that are quantities. Source: the OpenAPI definitions
-//! (`x-kubernetes-list-map-keys`, `x-kubernetes-map-type`) and the API server's defaults.
+//! Describes how the fields of Kubernetes objects are compared: which lists are matched by key, which maps allow no
+//! extra entries, and which strings are quantities.
+//!
+//! The rules follow the OpenAPI definitions (`x-kubernetes-list-map-keys`, `x-kubernetes-map-type`) and the API
+//! server's defaults.
 
 use crate::child::ChildKind;
 
-/// The keys by which the elements of a list are matched; none where a list is compared as it stands.
+/// Returns the fields that identify an element of the list at `path`, or `None` if the list is compared by position.
 pub(super) fn list_keys(kind: ChildKind, path: &str) -> Option<&'static [&'static str]> {
     let field = path.rsplit('.').next().unwrap_or(path);
     match (kind, field) {
@@ -24,11 +27,13 @@ pub(super) fn list_keys(kind: ChildKind, path: &str) -> Option<&'static [&'stati
 pub(super) enum Extras {
     /// Other clients may add entries.
     Tolerated,
-    /// They are drift, but for these, which the API server or an administrator fills in.
+    /// Extra entries are unwanted and get removed, except for the listed keys, which the API server or an administrator
+    /// fills in.
     Drift(&'static [&'static str]),
 }
 
-/// Pod fields that the API server fills in, or that are an administrator's choice of machines and registries.
+/// The fields of a pod spec that are tolerated when the operator does not set them. The API server fills them in, or an
+/// administrator uses them to choose machines and registries.
 const POD: &[&str] = &[
     "dnsPolicy",
     "imagePullSecrets",
@@ -60,7 +65,7 @@ const CONTAINER: &[&str] = &["terminationMessagePath"];
 const PROBE: &[&str] = &["initialDelaySeconds", "successThreshold"];
 const TEMPLATE: &str = "spec.template.spec";
 
-/// The policy for extra entries of the map or list at `path`.
+/// Returns whether the live map or list at `path` may have entries that the desired object lacks.
 pub(super) fn extras(kind: ChildKind, path: &str) -> Extras {
     match kind {
         ChildKind::Secret | ChildKind::ConfigMap if path == "data" => Extras::Drift(&[]),
@@ -92,12 +97,12 @@ fn of_template(path: &str) -> &'static [&'static str] {
     }
 }
 
-/// Whether the text at this path is a quantity.
+/// Returns whether the string at `path` is a Kubernetes quantity, such as `1Gi`, which is compared by value.
 pub(super) fn is_quantity(path: &str) -> bool {
     path.contains("resources.limits.") || path.contains("resources.requests.") || path.ends_with("emptyDir.sizeLimit")
 }
 
-/// Fields that name the object and are never compared.
+/// Returns whether `path` is one of the fields that identify an object, which are never compared.
 pub(super) fn is_identity(path: &str) -> bool {
     matches!(path, "apiVersion" | "kind" | "metadata.name" | "metadata.namespace")
 }

@@ -1,6 +1,7 @@
-//! The successor of a running pod is created in a dry run before that pod is taken away.
+//! Tests a node's replacement pod with a dry run before the current pod is deleted or evicted.
 //!
-//! The API server accepts a StatefulSet whose pods it refuses: LimitRanges, quotas, Pod Security and most policies judge pods only.
+//! The API server can accept a StatefulSet and still reject its pods, because LimitRanges, quotas, Pod Security and
+//! most policies check only pods. Without the test, a restart could leave the node with no pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,16 +20,17 @@ use crate::json::digest;
 use crate::names;
 use crate::observe::child;
 
-/// How long the result of a dry run is valid. No watch reports that a policy has changed.
+/// How long the result of a pod's dry run is reused. It must expire, because no watch reports changes to admission
+/// policies.
 const VALIDITY: SignedDuration = SignedDuration::from_secs(10);
 
-/// The dry runs of one namespace.
+/// The latest dry-run result for the replacement pod of each node in a namespace that is about to be restarted.
 #[derive(Debug, Default)]
 pub struct DryRuns(BTreeMap<NodeName, DryRun>);
 
 #[derive(Debug)]
 struct DryRun {
-    /// The digest of the pod.
+    /// The digest of the pod that was submitted in the dry run.
     pod: B256,
     at: Timestamp,
     refusal: Option<String>,
@@ -39,20 +41,20 @@ impl DryRuns {
         self.0.is_empty()
     }
 
-    /// The nodes whose next pod has not passed, with the reason.
+    /// Returns the nodes whose pod cannot be replaced at present, each with the reason.
     pub(super) fn refusals(&self) -> BTreeMap<NodeName, String> {
         let all = self.0.iter();
         all.filter_map(|(node, run)| Some((node.clone(), run.refusal.clone()?)))
             .collect()
     }
 
-    /// Whether the pod that the node's StatefulSet would make now has passed.
+    /// Returns whether the pod that the node's StatefulSet would create now has passed a dry run.
     pub(super) fn has_passed(&self, snapshot: &NamespaceSnapshot, node: &NodeName) -> bool {
         let passed = self.0.get(node).filter(|run| run.refusal.is_none());
         passed.is_some_and(|run| successor(snapshot, node).as_ref().map(digest) == Some(run.pod))
     }
 
-    /// Only the pod that the node's StatefulSet would make now was tried, and it has passed.
+    /// Creates test results in which only the current replacement pod of `node` was tried, and has passed.
     #[cfg(test)]
     pub(super) fn passed(snapshot: &NamespaceSnapshot, node: &NodeName) -> Self {
         let run = DryRun {
@@ -63,7 +65,8 @@ impl DryRuns {
         Self([(node.clone(), run)].into())
     }
 
-    /// The refusal is valid as long as a dry run. Until then the node does not block the restarts of others.
+    /// Records that the API server refused to delete the node's pod. The record expires like a dry-run result. Until
+    /// then, the node does not block the restarts of other nodes.
     pub(super) fn record_refused_deletion(&mut self, node: &NodeName, error: &WriteError) {
         if let Some(run) = self.0.get_mut(node) {
             run.refusal = Some(format!(
@@ -73,10 +76,11 @@ impl DryRuns {
         }
     }
 
-    /// Tries the next pods of the nodes that are due, concurrently. Returns whether the snapshot is outdated: a refusal has changed, or
-    /// time has passed in a request.
+    /// Dry-runs, concurrently, the replacement pods that have no valid result. Returns `true` if the caller must take a
+    /// new snapshot, because a refusal has changed or time has passed in a request.
     ///
-    /// Ages are counted at the start of the reconciliation, so that a slow webhook is waited for once and not in every round.
+    /// The age of a result is measured at `started`, the start of the reconciliation, so that a slow webhook is waited
+    /// for once and not in every round.
     pub(super) async fn refresh(&mut self, writer: &Writer, snapshot: &NamespaceSnapshot, started: Timestamp) -> bool {
         let namespace = snapshot.cached.manifests.namespace.as_str();
         let refused = self.refusals();
@@ -115,8 +119,11 @@ impl DryRuns {
     }
 }
 
-/// The running node that may go now; after a refusal all that wait, since each would be next. A stopped node with an outdated pod, or
-/// on a drained machine, is due too: its kubelet can still start the pod that it has.
+/// Returns the nodes whose replacement pods need a dry run.
+///
+/// Normally these are the running nodes that may restart now. After a refusal, they are all nodes that wait for a
+/// restart, since any could be next. A stopped node with an outdated pod or on a drained machine is included too,
+/// because the kubelet can still start its current pod.
 fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
     let is_stopped =
         |node: &NodeName| Some(snapshot.state.observed.processes.get(node)?.state == ProcessState::Stopped);
@@ -133,7 +140,8 @@ fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, S
     running.map(|it| &it.node).chain(stopped.map(|it| &it.node)).collect()
 }
 
-/// The pod that the node's StatefulSet would make now. It names its owner, because policies commonly refuse bare pods.
+/// Builds the pod that the node's StatefulSet would create now. It has an owner reference, because policies commonly
+/// reject pods without one.
 fn successor(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     let set = child(&snapshot.objects, ChildKind::StatefulSet, &names::node(node))?;
     let template = set.pointer("/spec/template")?;
@@ -160,7 +168,8 @@ fn successor(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     Some(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}))
 }
 
-/// The reason to keep the running pod, with the next step.
+/// Dry-runs the replacement `pod`. Returns a message that explains why the current pod must be kept, or `None` if the
+/// replacement would be admitted.
 async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Option<String> {
     Some(match dry_run(writer, namespace, node, pod).await.transpose()? {
         Ok(why) => format!(
@@ -172,7 +181,8 @@ async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value)
     })
 }
 
-/// The reason for which the API server would refuse the pod once its predecessor is gone.
+/// Returns the reason why the API server would reject `pod` once the node's current pod is gone, or `None` if it would
+/// be admitted.
 async fn dry_run(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Result<Option<String>, WriteError> {
     let why = match writer.dry_run_pod(namespace, pod).await {
         Err(WriteError::Refused { why, .. }) => why,

@@ -6,7 +6,8 @@ use super::context::Context;
 use crate::node_client::ask_agents;
 use crate::observe::running_agents;
 
-/// Asks the agents of a namespace, apart from its nodes, whose answers must not wait for theirs.
+/// Polls the bridge agents of a namespace, and enqueues the namespace if their status has changed. This is separate
+/// from the polling of nodes, so that a slow agent does not delay it.
 pub(super) async fn poll(context: Arc<Context>, namespace: String) {
     let agents = running_agents(&context.cache.objects(&namespace));
     let before = context.reports.agents(&namespace);

@@ -1,4 +1,5 @@
-//! How long an object that failed is left alone: doubling from a second to five minutes, forgotten on success.
+//! Exponential back-off for failed operations. The delay doubles from one second to five minutes, and is forgotten once
+//! the operation succeeds.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,18 +10,18 @@ use jiff::Timestamp;
 
 use super::backoff_key::BackoffKey;
 
-/// The first pause.
+/// The delay before the first retry of a failed operation.
 const DELAY_MIN: Duration = Duration::from_secs(1);
-/// The longest pause.
+/// The maximum delay between retries of a failed operation.
 const DELAY_MAX: Duration = Duration::from_secs(300);
 
-/// The failures of the objects of one namespace.
+/// The failed operations of one namespace, each with the time at which it may be retried.
 #[derive(Clone, Debug, Default)]
 pub struct Backoff(BTreeMap<BackoffKey, BackoffEntry>);
 
 #[derive(Clone, Debug)]
 struct BackoffEntry {
-    /// The digest of the content that was refused.
+    /// The digest of the content whose write failed. Different content is tried without delay.
     content: B256,
     count: u32,
     until: Timestamp,
@@ -28,14 +29,15 @@ struct BackoffEntry {
 }
 
 impl Backoff {
-    /// Whether the object may be tried now with this content. A pause belongs to the content that was refused: what was corrected is
-    /// tried at once.
+    /// Returns whether the operation `key` may be attempted now. A delay applies only to the `content` that failed, so
+    /// corrected content is tried at once.
     pub(super) fn is_due(&self, key: &BackoffKey, content: &str, now: Timestamp) -> bool {
         let entry = self.0.get(key);
         entry.is_none_or(|entry| now >= entry.until || entry.content != keccak256(content))
     }
 
-    /// Doubles the delay, or resets it if the content has changed. `status` is reported until the entry is removed.
+    /// Records a failure of the operation `key`. This doubles its retry delay, or resets the delay if `content` has
+    /// changed. `status` is reported on its manifest until the entry is removed.
     pub(super) fn record_failure(
         &mut self,
         key: BackoffKey,
@@ -56,22 +58,22 @@ impl Backoff {
         self.0.insert(key, entry);
     }
 
-    /// The user-facing status of each failure, by object.
+    /// Returns the statuses to report for the recorded failures, each with the affected manifest.
     pub(super) fn statuses(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
         self.0.values().filter_map(|entry| entry.status.as_ref())
     }
 
-    /// Whether nothing has failed lately.
+    /// Returns whether no failure is recorded.
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Forgets objects that are not wanted any more.
+    /// Forgets the failures of operations for which `is_wanted` returns `false`.
     pub(super) fn retain(&mut self, is_wanted: impl Fn(&BackoffKey) -> bool) {
         self.0.retain(|key, _| is_wanted(key));
     }
 
-    /// How long until the first object may be tried again.
+    /// Returns the time until the earliest retry is due, or `None` if no failure is recorded.
     pub(super) fn next(&self, now: Timestamp) -> Option<Duration> {
         let first = self.0.values().map(|entry| entry.until).min()?;
         Some(Duration::try_from(first.duration_since(now)).unwrap_or_default())

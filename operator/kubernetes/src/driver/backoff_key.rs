@@ -9,7 +9,8 @@ use althing_types::NodeId;
 
 use crate::child::Child;
 
-/// Of several failures of one object, its status shows the first in this order.
+/// Identifies an operation that is retried with back-off. If a manifest has several failures, its status shows the
+/// first in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum BackoffKey {
     Child { kind: &'static str, name: String },
@@ -23,7 +24,8 @@ pub(super) enum BackoffKey {
     ReadNamespace,
 }
 
-/// A governance call without its heights and deadlines, which change from plan to plan and would reset the back-off.
+/// Identifies a governance call for back-off. It omits heights and deadlines, which change from plan to plan and would
+/// reset the delay.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum CallKey {
     Vote { subject: Subject, number: u64 },
@@ -45,7 +47,8 @@ impl BackoffKey {
         matches!(self, Self::Child { .. })
     }
 
-    /// `None` for the steps of files and processes, which are lowered to children.
+    /// Returns the back-off key of a step of the plan. Returns `None` for file and process steps, which are carried out
+    /// by writing generated objects.
     pub(super) fn of_step(step: &Step) -> Option<Self> {
         Some(match step {
             Step::CreateKey(order) => Self::CreateKey(order.identity.clone()),

@@ -1,4 +1,5 @@
-//! Claims a namespace for this operator, unless another one has its [`namespace_claim`] there.
+//! Claims a namespace for this operator by creating the [`namespace_claim`] ConfigMap, unless another operator has
+//! claimed it.
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
@@ -13,7 +14,8 @@ use crate::diff::metadata_patch;
 use crate::metrics::Failure;
 use crate::namespace_claim::{self, KIND, NAME};
 
-/// Returns whether this operator may reconcile the namespace.
+/// Claims the namespace for this operator, and returns whether this operator may reconcile it. Returns `false` if
+/// another operator holds the claim.
 pub(super) async fn claim(
     context: &Context,
     objects: &NamespaceObjects,
@@ -32,7 +34,8 @@ pub(super) async fn claim(
     Ok(false)
 }
 
-/// Creates the claim, or updates its labels. Returns the namespace of the operator that holds the claim, when that is another one.
+/// Creates the ConfigMap that claims the namespace, or updates its metadata. If another operator holds the claim,
+/// returns the namespace in which that operator runs.
 async fn write_claim(
     context: &Context,
     objects: &NamespaceObjects,
@@ -71,7 +74,8 @@ async fn write_claim(
     };
     match written {
         Ok(()) => context.metrics.count_write(),
-        // A quota or policy that refuses the claim must not stop renewals, nor the statuses that name such refusals.
+        // A quota or policy that rejects the claim must not stop certificate renewals, or the statuses that report such
+        // rejections.
         Err(
             error @ (WriteError::Refused { .. }
             | WriteError::Forbidden { .. }
@@ -88,7 +92,8 @@ async fn write_claim(
     Ok(None)
 }
 
-/// Logs that the namespace is left to `holder`, and publishes that as an event of its Consortium.
+/// Reports, in the log and in an Event on the Consortium, that this namespace is left to the operator that runs in the
+/// namespace `holder`.
 async fn report(context: &Context, manifests: &NamespaceManifests, holder: &str) {
     let namespace = manifests.namespace.as_str();
     let own = &context.settings.operator_namespace;

@@ -1,4 +1,4 @@
-//! State shared by all reconciliations.
+//! The caches, clients and retry state that all reconciliations share.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,17 +18,17 @@ use crate::queue::Queue;
 use crate::secret_cache::SecretCache;
 use crate::settings::Settings;
 
-/// State shared by all reconciliations.
+/// The caches, clients and settings that the reconciliations of all namespaces share.
 #[derive(Debug)]
 pub struct Context {
     /// The cache that the watches fill.
     pub cache: Arc<ObjectCache>,
-    /// Namespaces that wait.
+    /// The queue of namespaces that wait for a reconciliation.
     pub queue: Arc<Queue>,
     pub writer: Writer,
     /// The cached public contents of Secrets.
     pub secrets: SecretCache,
-    /// The latest reports of the nodes.
+    /// The latest status reports from polling the nodes.
     pub reports: ReportCache,
     /// The TLS credentials for requests to nodes.
     pub clients: TlsConfigCache,
@@ -36,7 +36,7 @@ pub struct Context {
     pub metrics: Metrics,
     /// The operator's startup settings.
     pub settings: Settings,
-    /// Whether it may act.
+    /// This replica's leader election state, which is confirmed before actions such as deleting a pod.
     pub leadership: Leadership,
     /// Recent failures, by namespace.
     pub retry_states: RetryStates,
@@ -44,31 +44,32 @@ pub struct Context {
     pub foreign: ForeignNamespaces,
 }
 
-/// The failures of all namespaces.
+/// The retry state of every namespace, kept between reconciliations.
 #[derive(Debug, Default)]
 pub struct RetryStates(Mutex<HashMap<String, RetryState>>);
 
 /// The failures of one namespace, carried from one reconciliation to the next.
 #[derive(Debug, Default)]
 pub struct RetryState {
-    /// Objects and steps that failed.
+    /// The failed operations and their retry delays.
     pub backoff: Backoff,
-    /// Nodes of which something could not be written, and why.
+    /// The nodes for which some generated object could not be written.
     pub incomplete: BTreeMap<NodeName, IncompleteNode>,
-    /// Pods that were tried against admission.
+    /// The results of testing replacement pods with a dry run.
     pub dry_runs: DryRuns,
-    /// Children that admission changes.
+    /// The generated objects that admission controllers are known to change.
     pub admitted: Admitted,
 }
 
 impl RetryStates {
-    /// Removing the state is safe, because the queue hands a namespace to one task at a time.
+    /// Removes and returns the retry state of a namespace, or an empty state. No other task can miss it, because the
+    /// queue gives a namespace to one task at a time.
     pub fn take(&self, namespace: &str) -> RetryState {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.remove(namespace).unwrap_or_default()
     }
 
-    /// Keeps it until the next reconciliation.
+    /// Stores the retry state of a namespace for its next reconciliation.
     pub fn put(&self, namespace: &str, state: RetryState) {
         if !(state.backoff.is_empty()
             && state.incomplete.is_empty()
@@ -82,7 +83,8 @@ impl RetryStates {
 }
 
 impl Context {
-    /// Drops the answers and metrics of a namespace that is empty, or another operator's.
+    /// Drops the node reports, TLS credentials and metrics of a namespace that has no manifests or belongs to another
+    /// operator.
     pub fn forget(&self, namespace: &str) {
         self.reports.forget(namespace);
         self.clients.retain(namespace, |_| false);

@@ -1,5 +1,5 @@
-//! The labels that put a pod behind the Service of a group (ADR 0045). They are patched onto the pod, because a node joins and leaves
-//! groups without a restart.
+//! Maintains the pod labels that put a node behind the Service of a group (ADR 0045). They are patched onto the running
+//! pod, because a node joins and leaves groups without a restart.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::names;
 
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Stalls the groups whose names do not fit into the certificates of nodes.
+/// Reports a Group as `Stalled` if the DNS names of its Service do not fit into the nodes' certificates.
 pub(super) fn report_excess(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let manifests = &snapshot.cached.manifests;
     let named = group_names(manifests, &reconciliation.context.settings, &snapshot.state.facts);
@@ -37,7 +37,8 @@ pub(super) fn report_excess(reconciliation: &mut Reconciliation<'_>, snapshot: &
     }
 }
 
-/// Patches the pods of nodes that have answered; the others keep their labels.
+/// Updates the labels by which the Services of groups select pods, from each node's latest report. A pod that has not
+/// responded keeps its labels.
 pub(super) async fn label(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let context = reconciliation.context;
     let namespace = reconciliation.namespace.as_str();
@@ -70,7 +71,7 @@ fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
         let id = group_id(group)?;
         let report = report.groups.get(&id)?;
         let label = names::serves(name);
-        // Another consortium of the namespace may use the same number.
+        // Compare the genesis hash, because another consortium in the namespace may use the same group ID.
         let is_same = Some(report.genesis_hash?.to_string()) == group.status.as_ref()?.genesis_hash;
         (is_same && serves(report, pod.serves.contains(&label))).then_some(label)
     });
@@ -82,7 +83,11 @@ fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     (!labels.is_empty()).then(|| json!({"metadata": {"uid": entry.uid, "labels": labels}}))
 }
 
-/// A node that has caught up once stays: under load every node lags at times, and its clients would lose their filters.
+/// Returns whether a node should receive traffic from a group's Service: it is a member, the group has not halted on
+/// it, and it has caught up.
+///
+/// A node that already serves (`has_served`) stays even if it lags. Under load every node lags at times, and its
+/// clients would lose their filters.
 const fn serves(report: &GroupStatus, has_served: bool) -> bool {
     let is_member = matches!(report.role, Some(GroupRole::Sealer | GroupRole::Observer));
     is_member && report.halted.is_none() && (has_served || report.takes_part())

@@ -1,4 +1,4 @@
-//! Failures of a reconciliation, reported on the object that owns the failed child or step.
+//! Collects the failures of a reconciliation, and reports each in the status of the manifest that it belongs to.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +13,11 @@ use super::backoff::Backoff;
 use crate::apply::WriteError;
 use crate::child::ChildKind;
 
-/// The first thing that failed for each object.
+/// The failure and the notes to show in each manifest's status after a reconciliation.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Failures {
     failed: BTreeMap<ObjectRef, Progress>,
-    /// Harmless deviations from the manifests.
+    /// Notes about harmless differences between each manifest and the cluster, for its `Ready` message.
     notes: BTreeMap<ObjectRef, Vec<String>>,
 }
 
@@ -29,13 +29,14 @@ impl Failures {
         }
     }
 
-    /// Overrides any earlier failure of the object.
+    /// Records a failure that makes a manifest `Stalled`. It replaces any failure recorded earlier for that manifest.
     pub(super) fn record_stall(&mut self, object: &ObjectRef, reason: Reason, message: String) {
         let progress = Progress::Stalled(Obstacle::new(reason, message));
         self.failed.insert(object.clone(), progress);
     }
 
-    /// A child is being deleted, and is not written meanwhile. That matters for those that a pod is made from; a claim has its own message.
+    /// Records that a generated object cannot be written because it is being deleted. This is reported only for a
+    /// node's StatefulSet, ConfigMaps and Secrets. A PersistentVolumeClaim has its own message.
     pub(super) fn record_terminating(&mut self, owner: &ObjectRef, kind: ChildKind, name: &str) {
         let is_of_pod = matches!(kind, ChildKind::StatefulSet | ChildKind::ConfigMap | ChildKind::Secret);
         if is_of_pod && matches!(owner, ObjectRef::Node(_)) {
@@ -47,14 +48,14 @@ impl Failures {
         }
     }
 
-    /// Adds notes to the message of the Ready condition.
+    /// Sets the notes that are appended to the message of a manifest's `Ready` condition.
     pub(super) fn note(&mut self, object: ObjectRef, notes: Vec<String>) {
         if !notes.is_empty() {
             self.notes.insert(object, notes);
         }
     }
 
-    /// The nodes of which something is not written as it should be, and why.
+    /// Returns the nodes that have a failed write, in this round or still in `backoff`, each with the error message.
     pub(super) fn incomplete(&self, backoff: &Backoff) -> BTreeMap<NodeName, String> {
         let mut all = self.clone();
         all.add_unresolved(backoff);
@@ -70,8 +71,11 @@ impl Failures {
         nodes.collect()
     }
 
-    /// The statuses with what failed: never Ready while something of the object is not written. A plan that has found a
-    /// fault of the spec already says more than a failed write.
+    /// Merges the failures and notes into the planned `statuses`, so that a manifest with a failed write is never
+    /// `Ready`. `before` holds the statuses that are currently stored.
+    ///
+    /// A status that is already `Stalled` keeps its reason, because an error in the spec is more informative than a
+    /// failed write.
     pub(super) fn apply_to(
         &self,
         statuses: Vec<ObjectStatus>,
@@ -91,7 +95,8 @@ impl Failures {
     }
 }
 
-/// The user-facing status of a failed write; `None` if the next reconciliation resolves the error.
+/// Returns the status to report on `object` for a failed write, or `None` for a conflict, which the next reconciliation
+/// resolves.
 pub(super) fn failure_status(object: &ObjectRef, error: &WriteError) -> Option<(ObjectRef, Progress)> {
     let progress = match error {
         _ if !error.is_user_visible() => return None,

@@ -1,5 +1,9 @@
-//! The metadata of keys, which are no children. They follow `spec.template`, and a node's keys outlive its manifest unless that says otherwise:
-//! then they are owned, and collected with it. The Secret with the key of applications also gets the public files of the SDK's folder.
+//! Keeps the metadata of private key Secrets up to date. These Secrets are created once, so they are patched instead of
+//! being applied like other generated objects.
+//!
+//! Their labels and annotations follow `spec.template`. A node's keys outlive its manifest unless its `deletionPolicy`
+//! is `Delete`, in which case they get an owner reference. The Secret with an agency's SDK key also receives the public
+//! files of the SDK's folder.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,13 +28,13 @@ use crate::metrics::Failure;
 use crate::names::{self, label};
 use crate::secrets::SdkDigests;
 
-/// Files of a Secret.
+/// The `data` of a Secret: base64-encoded contents by file name.
 type Data = BTreeMap<&'static str, String>;
 
-/// When a change that was not accepted is tried again.
+/// The delay before a failed patch of a key Secret is retried.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Patches the keys whose metadata differ; returns how many were changed.
+/// Patches the key Secrets whose metadata or public SDK files are out of date. Returns the number of patched Secrets.
 pub(super) async fn patch_metadata(
     reconciliation: &Reconciliation<'_>,
     snapshot: &NamespaceSnapshot,
@@ -69,7 +73,8 @@ pub(super) async fn patch_metadata(
     changed
 }
 
-/// The public files of the SDK's folder that are missing or differ, in base64. The key is never among them.
+/// Returns the public files that are missing or out of date in an agency's SDK Secret, encoded in base64. `found` has
+/// the digests of the current files. The private key is never included.
 fn outdated_sdk_files(lowering: &LoweringContext<'_>, identity: &Identity, found: Option<&SdkDigests>) -> Data {
     let (Identity::Sdk(agency), Some(found)) = (identity, found) else {
         return Data::new();
@@ -79,7 +84,8 @@ fn outdated_sdk_files(lowering: &LoweringContext<'_>, identity: &Identity, found
     outdated.map(|(file, text)| (file, STANDARD.encode(text))).collect()
 }
 
-/// A Secret that is not labelled as the object's is left alone.
+/// Builds the merge patch that updates a key Secret's metadata and adds the files in `data`. Returns `None` if nothing
+/// differs, or if the Secret is being deleted or is not labelled as belonging to `object`.
 fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry, data: Data) -> Option<Value> {
     let Item::Secret(facts) = &entry.item else { return None };
     if facts.is_terminating
@@ -106,7 +112,8 @@ fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry, data
     Some(patch)
 }
 
-/// The owners a key should have; none when it has them. Others' references stay.
+/// Returns a key Secret's owner references with the reference to its Node added or removed, or `None` if `found` is
+/// already correct. References to other owners are kept.
 fn owners(found: &[OwnerReference], node: &str, uid: &str, should_be_owned: bool) -> Option<Vec<OwnerReference>> {
     let is_owned = found.iter().any(|owner| owner.uid == uid);
     if is_owned == should_be_owned {

@@ -1,4 +1,12 @@
-//! Takes namespaces from the queue and reconciles them.
+//! The control loop, which takes namespaces from the queue and reconciles them.
+//!
+//! A reconciliation (`reconcile`) runs in *rounds*. Each round takes a snapshot of the namespace and plans (`state`),
+//! tests replacement pods (`admission`), and writes what differs (`writes`). After a round that writes nothing, it
+//! deletes outdated pods (`pods`), labels pods for the Services of groups (`endpoints`), submits governance
+//! transactions (`votes`) and writes the statuses (`statuses`).
+//!
+//! `round` and `replacement` decide, without I/O, what to write and which pods to delete. `backoff` delays retries.
+//! `polling` queries the nodes in the background.
 
 mod admission;
 mod agents;
@@ -49,7 +57,8 @@ use crate::metrics::Failure;
 
 const PANIC_PAUSE: Duration = Duration::from_secs(30);
 
-/// Works until `stop`; what is under way is finished.
+/// Reconciles namespaces from the queue until `stop` is cancelled, then waits for the reconciliations in progress. Up
+/// to `concurrency + 1` run at once; the queue reserves the extra slot for fast namespaces.
 pub async fn drive(context: Arc<Context>, concurrency: usize, stop: CancellationToken) {
     let permits = Arc::new(Semaphore::new(concurrency.max(1) + 1));
     let tasks = TaskTracker::new();
@@ -84,7 +93,8 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
     tasks.wait().await;
 }
 
-/// Catches a panic, which would otherwise keep the namespace and its place in the queue until the operator restarts.
+/// Runs a reconciliation without blocking other tasks, and catches its panics. An uncaught panic would leave the
+/// namespace registered as running in the queue until the operator restarts.
 async fn isolate<T>(work: impl Future<Output = T>) -> std::thread::Result<T> {
     let mut work = pin!(AssertUnwindSafe(work).catch_unwind());
     // A large namespace computes for seconds between two awaits, while watches and the Lease need the runtime's workers.

@@ -1,4 +1,6 @@
-//! Pods are replaced by the operator, one at a time, when the plan allows it at this very moment. `replacement` decides which.
+//! Deletes outdated pods, so that their StatefulSets recreate them. The `replacement` module selects the pods.
+//!
+//! Running pods are deleted one at a time, and only if a plan made from fresh node reports still allows it.
 
 use std::time::Duration;
 
@@ -15,10 +17,12 @@ use crate::apply::Target;
 use crate::cache::Kind;
 use crate::metrics::Failure;
 
-/// When the next node has its turn after a refused deletion.
+/// The delay after a refused pod deletion before the namespace is reconciled again, so that another node can be
+/// restarted.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Deletes the pods that the plan replaces. Everything of their nodes is written by now.
+/// Deletes the pods that the plan replaces: all stopped ones, and at most one running one. Call this only after the
+/// generated objects have been written.
 pub(super) async fn replace(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let Replacements { stopped, running } = replacement::replacements(snapshot);
     for pod in &stopped {
@@ -33,7 +37,8 @@ pub(super) async fn replace(reconciliation: &mut Reconciliation<'_>, snapshot: &
     }
 }
 
-/// Polls and plans again: reports that are seconds old cannot justify a restart.
+/// Polls the nodes and plans again, because reports that are seconds old cannot justify a restart. Returns `None` if no
+/// snapshot can be taken.
 async fn fresh_snapshot(reconciliation: &Reconciliation<'_>) -> Option<NamespaceSnapshot> {
     let namespace = reconciliation.namespace.as_str();
     polling::poll_now(reconciliation.context, namespace).await;
@@ -72,8 +77,8 @@ async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSna
     }
 }
 
-/// Removes the pods that a store fences and that their machines have not ended. This takes no turn: Kubernetes or a person has already
-/// decided that they go.
+/// Force-deletes pods that have outlived their deletion grace period, if an external database fences their old process.
+/// The rules for rolling restarts do not apply, because Kubernetes or a user has already decided to delete them.
 pub(super) async fn abandon(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let context = reconciliation.context;
     let namespace = reconciliation.namespace.as_str();

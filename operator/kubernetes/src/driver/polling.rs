@@ -1,4 +1,7 @@
-//! Polls nodes outside of reconciliation, so that an unresponsive node does not delay it.
+//! Polls nodes for their status and the state of their chains, and enqueues a namespace when the results can change its
+//! plan.
+//!
+//! Polling runs in the background, so that an unresponsive node does not delay reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,22 +34,26 @@ use crate::placement::ports;
 use crate::secrets::{SecretContents, key_locations};
 use crate::{json, names};
 
-/// The pause between two rounds.
+/// The interval at which the poller checks which namespaces are due.
 const TICK: Duration = Duration::from_millis(200);
 /// Idle namespaces are polled once in this many ticks.
 const IDLE_TICKS: u32 = 25;
-/// The namespaces of one round are spread over this time, so that their connections are not all open at once.
+/// The period over which the polls that are due at one tick are spread, so that their connections are not all open at
+/// once.
 const SPREAD: Duration = Duration::from_secs(1);
-/// How long a pod counts as starting. A node that takes longer waits for peers or fetches blocks.
+/// How long after its start a pod that is not in sync is polled at the fastest rate. A node that takes longer is
+/// waiting for peers or fetching blocks.
 const STARTUP_PERIOD: SignedDuration = SignedDuration::from_secs(15);
-/// How long the nodes of one namespace may take together.
+/// The timeout for polling all nodes of one namespace.
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// Nodes of one namespace polled at the same time.
+/// The maximum number of concurrent requests to the nodes of one namespace.
 const CONCURRENCY: usize = 32;
-/// Bytes of memory for one kind of answer from one namespace, divided among the nodes or groups that are asked.
+/// The memory, in bytes, for all responses of one type in a namespace's poll. It is divided among the nodes or groups
+/// that are queried.
 const ANSWERS_BYTES: usize = 24 << 20;
 
-/// Polls until `stop`: at most every 200 ms, every second or every five, by each namespace's [`PollRate`].
+/// Polls nodes and bridge agents until `stop` is cancelled. Nodes are polled at most every 200 ms, every second or
+/// every five seconds, depending on their namespace's [`PollRate`].
 pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
     let due = |round: u32| {
         let mut namespaces = context.cache.namespaces();
@@ -63,7 +70,8 @@ pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
     stop.run_until_cancelled(futures::future::join(rounds, of_agents)).await;
 }
 
-/// Polls each namespace that is due, unless its last poll is still running. No namespace waits for another.
+/// Calls `poll` at every tick for each namespace that `due` returns for the tick's number, unless its last poll is
+/// still running. No namespace waits for another.
 async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, poll: impl Fn(String) -> F) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -142,7 +150,7 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     let agencies: BTreeSet<_> = node_endpoints.values().map(|endpoint| &endpoint.agency).collect();
     context.clients.retain(namespace, |agency| agencies.contains(agency));
     let answers = tokio::time::timeout(TIMEOUT, answers(context, &manifests, &objects, &node_endpoints)).await;
-    // A round that fails leaves no older answer standing.
+    // A failed poll must not leave older reports in place.
     let mut poll = answers.ok().flatten().unwrap_or_else(|| {
         debug!(%namespace, "its nodes could not be asked");
         PollResult {
@@ -158,7 +166,8 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     context.reports.set(namespace, poll)
 }
 
-/// `None` if the Secrets with the credentials cannot be read.
+/// Queries the nodes of a namespace for their status, chain state, bundles and removal votes. Returns `None` if the
+/// Secrets with the credentials cannot be read.
 async fn answers(
     context: &Context,
     manifests: &NamespaceManifests,
@@ -199,17 +208,17 @@ async fn answers(
     })
 }
 
-/// The address of a running local node, and the identities of both sides.
+/// The RPC address of a running node in this namespace, with the identities that select the TLS credentials for it.
 pub(super) struct NodeEndpoint {
     agency: AgencyName,
-    /// The identity that it shows there.
+    /// The identity whose certificate the node presents on its RPC port.
     listener: Identity,
     address: RpcAddress,
 }
 
 pub(super) type NodeEndpoints = BTreeMap<NodeName, NodeEndpoint>;
 
-/// Running local nodes that cannot be polled, because their Agency is missing.
+/// Returns the running nodes of this namespace that cannot be polled, because their Agency manifest is missing.
 fn nodes_without_agency(manifests: &NamespaceManifests, objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     let runs = |node: &NodeName| {
         let pod = objects.get(&(Kind::Pod, names::pod(node)));
@@ -220,7 +229,7 @@ fn nodes_without_agency(manifests: &NamespaceManifests, objects: &NamespaceObjec
     orphans.map(|(node, _)| node.clone()).filter(runs).collect()
 }
 
-/// The endpoints of the running local nodes.
+/// Returns the RPC endpoints of the nodes that are running in this namespace.
 pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &NamespaceObjects) -> NodeEndpoints {
     let namespace = &manifests.namespace;
     let own = manifests
@@ -256,7 +265,8 @@ fn answer_bytes_max(requests: usize) -> usize {
     (ANSWERS_BYTES / requests.max(1)).min(json::COST_MAX)
 }
 
-/// One node may be asked about every group, so its own share would not bound the sum.
+/// Returns `address` with its response size limit set to an equal share for each of `groups` groups. One node may be
+/// queried about every group, so the per-node limit would not bound the total.
 fn with_group_share(address: &RpcAddress, groups: usize) -> RpcAddress {
     RpcAddress {
         response_bytes_max: answer_bytes_max(groups),
@@ -274,7 +284,8 @@ pub(super) struct NodeClient<'a> {
 }
 
 impl<'a> NodeClient<'a> {
-    /// The nodes' reports, and the nodes without one: they do not answer, or the credentials to ask them are missing.
+    /// Fetches the status of every running node. Returns the reports, and the nodes that did not respond or for which
+    /// credentials are missing.
     async fn reports(self, groups: &GroupCounts) -> (BTreeMap<NodeName, NodeStatus>, BTreeSet<NodeName>) {
         let requests = self.node_endpoints.keys().map(|node| async move {
             let answer = match self.resolve(node).await {
@@ -290,7 +301,7 @@ impl<'a> NodeClient<'a> {
         (reports.collect(), silent)
     }
 
-    /// Reads the state of each chain from one of its nodes.
+    /// Fetches the governance state of each group from one of its nodes.
     async fn chains(
         self,
         manifests: &NamespaceManifests,
@@ -311,7 +322,9 @@ impl<'a> NodeClient<'a> {
         collect_concurrently(requests).await
     }
 
-    /// A removed node keeps its ledger open until it restarts, and its last blocks hold the votes.
+    /// Fetches the votes that removed this namespace's nodes from groups, if the Group's status does not name the
+    /// voters yet. It asks a removed node, which keeps its ledger open until it restarts and has the votes in its last
+    /// blocks.
     async fn removals(
         self,
         manifests: &NamespaceManifests,
@@ -323,7 +336,7 @@ impl<'a> NodeClient<'a> {
         });
         let count = unexplained.clone().count();
         let requests = unexplained.map(|(name, object, status)| async move {
-            // A ledger without the votes is searched once.
+            // Reuse the last result, so that a ledger that lacks the votes is searched only once.
             if let Some(known) = self.context.reports.removals(self.namespace, name) {
                 return Some((name.clone(), known));
             }
@@ -347,7 +360,8 @@ impl<'a> NodeClient<'a> {
         collect_concurrently(requests).await
     }
 
-    /// The TLS configuration and the address for a request to a node.
+    /// Returns the TLS configuration and the address for a request to `node`. Fails if the node is not running or the
+    /// credentials are unavailable.
     pub(super) async fn resolve(self, node: &NodeName) -> Result<(Arc<ClientConfig>, &'a RpcAddress), RequestError> {
         let not_running = || RequestError::Answer(format!("Node {node} does not run"));
         let NodeEndpoint {

@@ -1,15 +1,18 @@
-//! ResourceQuotas against the replacement of a pod. A dry run cannot answer that: it is counted beside the pod that it would replace.
+//! Checks whether replacing a pod would exceed a ResourceQuota. A dry run cannot tell, because it counts the new pod in
+//! addition to the one that it would replace.
 
 use althing_operator::quantity::nanos;
 use k8s_openapi::api::core::v1::{Container, Pod, ResourceQuota};
 
-/// The name of the quota in the API server's refusal; none for any other refusal.
+/// Extracts the quota's name from the API server's "exceeded quota" message. Returns `None` for any other message.
 pub(super) fn named_in(refusal: &str) -> Option<&str> {
     Some(refusal.split_once("exceeded quota: ")?.1.split_once(',')?.0)
 }
 
-/// The first quota that is exceeded once `next` runs in the place of `running`, in words. Of the quotas with scopes only the one that
-/// the API server has `named` is known to apply.
+/// Describes the first quota that would be exceeded if the pod `next` replaced `running`, or returns `None`.
+///
+/// Quotas with scopes may not apply to the pod, so they are skipped, except for the one that the API server `named` in
+/// its rejection.
 pub(super) fn exceeded(quotas: &[ResourceQuota], named: &str, running: &Pod, next: &Pod) -> Option<String> {
     quotas.iter().find_map(|quota| {
         let name = quota.metadata.name.as_ref()?;
@@ -28,8 +31,10 @@ pub(super) fn exceeded(quotas: &[ResourceQuota], named: &str, running: &Pod, nex
     })
 }
 
-/// The change of a quota's use, in thousand-millionths; none when the pod does not use that resource. Everything that admission adds
-/// (defaults, sidecars, overhead) is taken to stay the same.
+/// Returns the change in the use of a quota's `resource` when the pod `next` replaces `running`, in billionths of its
+/// unit. Returns `None` if the pod does not use the resource.
+///
+/// Everything that admission adds (defaults, sidecars, overhead) is assumed to stay the same.
 fn growth(resource: &str, running: &Pod, next: &Pod) -> Option<i128> {
     if matches!(resource, "pods" | "count/pods") {
         return Some(0);
@@ -45,7 +50,8 @@ fn growth(resource: &str, running: &Pod, next: &Pod) -> Option<i128> {
     Some(amount(next, resource).or(before)?.saturating_sub(before.unwrap_or(0)))
 }
 
-/// A request that is left out is the limit.
+/// Returns how much a container uses of a quota's `resource`, such as `limits.cpu`, in billionths of its unit. An
+/// omitted request defaults to the limit.
 fn amount(container: &Container, resource: &str) -> Option<i128> {
     let resources = container.resources.as_ref()?;
     let (name, requests) = match resource.strip_prefix("limits.") {

@@ -22,22 +22,31 @@ use crate::metrics::Failure;
 use crate::names;
 use crate::node_client::PollRate;
 
-/// Rounds of one reconciliation: keys, certificates of three levels, records, children; and as many again for what others do meanwhile.
+/// The maximum number of plan-and-write rounds in one reconciliation. Keys, three levels of certificates, records and
+/// generated objects each take a round, and the rest allows for concurrent changes.
 const ROUNDS_MAX: usize = 16;
-/// Jittered by a fifth, so that idle namespaces are not all due at once.
+/// The interval at which an idle namespace is reconciled. It varies by up to 20% between namespaces, so that they are
+/// not all due at once.
 const REQUEUE_IDLE: Duration = Duration::from_secs(600);
-/// While waiting for a change that no watch reports, such as a restored Secret.
+/// The requeue delay while waiting for a change that no watch reports, such as a restored Secret.
 const REQUEUE_UNWATCHED: Duration = Duration::from_secs(5);
-/// With a provided pair, whose issuer may renew it at any time.
+/// The requeue delay for a namespace with a user-provided key and certificate. Their Secret is not watched, and its
+/// issuer may renew it at any time.
 const REQUEUE_PAIR: Duration = Duration::from_secs(15);
-/// While an object is Reconciling: its wait may time out without an event.
+/// The requeue delay while a manifest is `Reconciling` or in a crash loop, because such a state can time out without
+/// any watch event.
 const REQUEUE_WAITING: Duration = Duration::from_secs(30);
-/// While a node starts or waits for a restart, a lease is held, or a dry run is valid.
+/// The requeue delay while a node is starting or waits for a restart, a restart lease is held, or a dry-run result is
+/// cached.
 const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
-/// Every object of a flood changes the refusal in the claim, and a dropped claim is not watched. So it is checked at a fixed rate.
+/// The fixed interval at which a namespace over its memory budget is checked again.
+///
+/// Reacting to changes would not work: every object of a flood changes the message in the namespace's claim ConfigMap,
+/// and that ConfigMap may itself have been dropped from the cache.
 const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
 
-/// Reconciles a namespace once. Returns the delay after which to requeue it.
+/// Reconciles a namespace once. Returns the delay after which the caller should requeue it, or `None` if that is
+/// unnecessary or already scheduled.
 pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
     let name = match Namespace::new(namespace) {
         Ok(name) => name,
@@ -49,7 +58,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
     if context.cache.is_forbidden(namespace) {
         warn!(%namespace, "not reconciled: the operator may not list its objects; install the operator's Role there again");
         context.metrics.count_failure(Failure::ForbiddenNamespace);
-        // The absence of its series fires AlthingNamespaceWithoutOperator.
+        // Removing the namespace's metrics fires the alert AlthingNamespaceWithoutOperator.
         context.metrics.forget(namespace);
         return Some(REQUEUE_WAITING);
     }
@@ -108,7 +117,7 @@ impl Reconciliation<'_> {
                 (self.backoff, self.incomplete, self.dry_runs, self.admitted) = Default::default();
                 return Ok(None);
             };
-            // Before the writes, which open a budget for a drain.
+            // Dry runs come before the writes, which may allow an eviction for a drain.
             if self.dry_runs.refresh(&self.context.writer, &snapshot, started).await {
                 continue;
             }
@@ -126,7 +135,7 @@ impl Reconciliation<'_> {
                 })
                 .collect();
             if incomplete != self.incomplete {
-                // The choice of the next node depends on it.
+                // Plan again, because failed writes affect which node may restart next.
                 self.incomplete = incomplete;
                 continue;
             }
@@ -153,7 +162,8 @@ impl Reconciliation<'_> {
         Ok(None)
     }
 
-    /// The API server cannot be read, and a partial snapshot must not be planned on.
+    /// Records that the namespace could not be read from the API server, and returns the delay before the retry.
+    /// Planning from a partial snapshot would be unsafe.
     fn back_off_read(&mut self, error: &WriteError) -> Duration {
         warn!(namespace = %self.namespace, "{error}");
         self.context.metrics.count_failure(Failure::Namespace(error));
@@ -187,7 +197,7 @@ impl Reconciliation<'_> {
             let stalled = status.condition(ConditionType::Stalled);
             stalled.is_some_and(|condition| matches!(condition.reason, Reason::KeyMissing | Reason::KeyUnreadable))
         });
-        // A pair that a person provided is not watched, and may be missing or wrong in many ways.
+        // A user-provided key and certificate are not watched, and may be missing or wrong in many ways.
         let awaits_pair = plan.statuses.iter().any(|status| {
             let mut provided = snapshot
                 .state
@@ -218,7 +228,7 @@ impl Reconciliation<'_> {
     }
 }
 
-/// A number in [0, 1) that is always the same for a namespace.
+/// Returns a pseudo-random number in `[0, 1)` that depends only on the namespace's name.
 fn jitter(namespace: &str) -> f64 {
     let digest = alloy_primitives::keccak256(namespace);
     f64::from(digest.first().copied().unwrap_or_default()) / 256.0

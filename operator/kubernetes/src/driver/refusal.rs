@@ -1,4 +1,5 @@
-//! Refuses a namespace that exceeds its budget, and withdraws the refusal. Blocks evictions while a namespace has no plan.
+//! Handles namespaces that cannot be planned, because they exceed their memory budget or have not been listed
+//! completely. Evictions are blocked meanwhile, and an exceeded budget is reported in the namespace's claim ConfigMap.
 
 use althing_operator::status::ObjectRef;
 use serde_json::json;
@@ -13,7 +14,8 @@ use crate::namespace_claim;
 use crate::observe::child;
 
 impl Context {
-    /// Blocks evictions, sets the metric and writes the text into the claim. The first time, it also logs the text and publishes an event.
+    /// Reports that a namespace is over its memory budget, and blocks evictions in it. This sets the metric and writes
+    /// `text` into the namespace's claim ConfigMap. The first time, it also logs `text` and publishes an Event.
     pub(super) async fn refuse(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
         // The claim may be among the dropped objects, so it is read anew.
         let target = Target::of(namespace_claim::KIND);
@@ -46,9 +48,10 @@ impl Context {
             .await
     }
 
-    /// Blocks evictions in a namespace that waits for its own list, if this operator holds it.
+    /// Blocks evictions in a namespace whose objects have not been listed completely, provided that this operator has
+    /// claimed it.
     pub(super) async fn protect_unlisted(&self, namespace: &str, objects: &NamespaceObjects) -> Result<(), WriteError> {
-        // If the wait lasts, the absence of its series fires AlthingNamespaceWithoutOperator.
+        // If the wait continues, the missing metrics fire the alert AlthingNamespaceWithoutOperator.
         self.metrics.forget(namespace);
         let found = match namespace_claim::watched(objects) {
             None => {
@@ -64,7 +67,8 @@ impl Context {
         Ok(())
     }
 
-    /// Without a plan, nothing would close a node's PodDisruptionBudget when another sealer fails.
+    /// Makes the PodDisruptionBudgets of all nodes in a namespace forbid evictions. While the namespace has no plan,
+    /// nothing else would withdraw a permitted eviction when another sealer fails.
     async fn block_evictions(&self, namespace: &str) {
         let objects = self.cache.objects(namespace);
         let kind = ChildKind::PodDisruptionBudget;
@@ -91,7 +95,8 @@ impl Context {
         }
     }
 
-    /// Resets the metric and the claim. A failure is only logged, so that a policy that protects the claim stops no renewal.
+    /// Clears the over-budget metric of a namespace and the message in its claim ConfigMap. A failure is only logged,
+    /// so that a policy that protects the ConfigMap does not stop certificate renewals.
     pub(super) async fn withdraw_refusal(&self, namespace: &str, objects: &NamespaceObjects) {
         self.metrics.set_over_budget(namespace, false);
         if namespace_claim::watched(objects).is_none_or(|found| found["data"].get(namespace_claim::REFUSAL).is_none()) {

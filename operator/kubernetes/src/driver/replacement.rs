@@ -1,4 +1,5 @@
-//! Decides which pods are deleted, so that their StatefulSets make them again. Pure: `pods` deletes them.
+//! Selects the pods to delete so that their StatefulSets recreate them. This module does no I/O; `pods` performs the
+//! deletions.
 
 use althing_operator::name::NodeName;
 use althing_operator::plan::{DisruptionReason, Process, ProcessState, Step};
@@ -13,10 +14,10 @@ use crate::child::ChildKind;
 use crate::lower::PodProcess;
 use crate::names::{self, annotation};
 
-/// How long a pod may take to start before it counts as one that does not.
+/// How long a new pod may take to start before it is considered stuck.
 const STARTUP_GRACE: SignedDuration = SignedDuration::from_secs(60);
 
-/// A pod to delete, as the plan saw it.
+/// A pod that the plan replaces, with the process that should run instead.
 pub(super) struct OutdatedPod<'a> {
     pub(super) process: &'a Process,
     pub(super) entry: &'a Entry,
@@ -25,9 +26,10 @@ pub(super) struct OutdatedPod<'a> {
 
 /// The pods to delete in one reconciliation.
 pub(super) struct Replacements<'a> {
-    /// No quorum counts on these, so all go at once.
+    /// The outdated pods that are not running. No quorum depends on them, so they are all deleted at once.
     pub(super) stopped: Vec<OutdatedPod<'a>>,
-    /// It goes only if [`is_still_allowed`].
+    /// The one running pod to restart. It is deleted only if [`is_still_allowed`] confirms the restart with fresh
+    /// reports.
     pub(super) running: Option<OutdatedPod<'a>>,
 }
 
@@ -40,18 +42,20 @@ pub(super) fn replacements(snapshot: &NamespaceSnapshot) -> Replacements<'_> {
     }
 }
 
-/// Whether a plan from fresh reports restarts the same process, and the pod that would follow has passed its dry run.
+/// Returns whether the `fresh` plan still restarts `process`, and the replacement pod has passed its dry run.
 pub(super) fn is_still_allowed(process: &Process, fresh: &NamespaceSnapshot, dry_runs: &DryRuns) -> bool {
     let is_this_restart = |step: &Step| matches!(step, Step::RestartProcess(wanted) if wanted == process);
     fresh.plan.steps.iter().any(is_this_restart) && dry_runs.has_passed(fresh, &process.node)
 }
 
-/// Whether a deletion would fail again, so that the next node should have its turn.
+/// Returns whether a failed pod deletion would fail again, in which case the rolling restart should move on to the next
+/// node.
 pub(super) const fn is_refusal(error: &WriteError) -> bool {
     matches!(error, WriteError::Refused { .. } | WriteError::Forbidden { .. })
 }
 
-/// The pod of a step, if deleting it results in the desired process.
+/// Returns the pod to delete for a step that starts or restarts a process. Returns `None` if no deletion is needed, or
+/// if it would not result in the desired process.
 fn outdated<'a>(snapshot: &'a NamespaceSnapshot, step: &'a Step) -> Option<OutdatedPod<'a>> {
     let (process, is_restart) = match step {
         Step::StartProcess(process) => (process, false),
@@ -72,7 +76,8 @@ fn outdated<'a>(snapshot: &'a NamespaceSnapshot, step: &'a Step) -> Option<Outda
     })
 }
 
-/// Whether a pod that runs nothing was made from another template and does not come back by itself, while its successor would.
+/// Returns whether a stopped pod should be replaced: it comes from an outdated template and will not recover by itself,
+/// and nothing suggests that its replacement would fail.
 fn is_stuck_on_old_template(
     snapshot: &NamespaceSnapshot,
     pod: &ObservedPod,
@@ -87,12 +92,12 @@ fn is_stuck_on_old_template(
         .is_some_and(|created| snapshot.now.duration_since(created) > STARTUP_GRACE);
     let is_edited = is_old && set.revision.is_some() && pod.revision != set.revision;
     let is_obstructed = snapshot.state.observed.obstructed.contains_key(&process.node);
-    // One that crashes may have a good moment again, and is no place to try what does not run elsewhere.
+    // A crashing pod may still recover, so do not replace it with a container that fails on the other nodes.
     let is_known_to_fail = pod.last_termination.is_some() && fails_elsewhere(snapshot, process);
     (is_other || is_edited) && !is_obstructed && !is_known_to_fail && !pod.is_restarted_in_place()
 }
 
-/// Whether others have the container that is wanted, and none of them is ready.
+/// Returns whether other nodes already have the container settings of `process`, and none of those nodes is ready.
 fn fails_elsewhere(snapshot: &NamespaceSnapshot, process: &Process) -> bool {
     let all = snapshot.state.observed.processes.values();
     let others = all.filter(|found| found.process.node != process.node && found.process.container == process.container);
@@ -100,8 +105,10 @@ fn fails_elsewhere(snapshot: &NamespaceSnapshot, process: &Process) -> bool {
     !states.is_empty() && !states.contains(&ProcessState::Ready)
 }
 
-/// The StatefulSet that makes a deleted pod again; none as long as that would not be the process that is wanted, or the controller has not seen
-/// it: a template that was refused, or is not written yet, would only make the old pod again.
+/// Returns the node's StatefulSet if it would recreate a deleted pod as `process`.
+///
+/// Returns `None` while the new template is unwritten, rejected or not yet seen by the StatefulSet controller. A
+/// deletion would then only bring the old pod back.
 fn successor<'a>(snapshot: &'a NamespaceSnapshot, process: &Process) -> Option<&'a ObservedStatefulSet> {
     let key = (Kind::Child(ChildKind::StatefulSet), names::node(&process.node));
     let Item::Child(_, text, Some(facts)) = &snapshot.objects.get(&key)?.item else {
@@ -115,13 +122,13 @@ fn successor<'a>(snapshot: &'a NamespaceSnapshot, process: &Process) -> Option<&
     (facts.is_observed && is_wanted).then_some(facts)
 }
 
-/// Whether the node's StatefulSet makes the pod that is wanted.
+/// Returns whether the node's StatefulSet would create a pod that matches the plan.
 pub(super) fn has_wanted_template(snapshot: &NamespaceSnapshot, node: &NodeName) -> bool {
     let mut wanted = snapshot.plan.desired.processes.iter();
     wanted.any(|process| process.node == *node && successor(snapshot, process).is_some())
 }
 
-/// Why the pod is deleted, for the log and the event.
+/// Describes why the pod is deleted, for the log and the Event.
 pub(super) fn reason(snapshot: &NamespaceSnapshot, pod: &OutdatedPod<'_>) -> String {
     let disruption = snapshot
         .plan

@@ -1,4 +1,5 @@
-//! Decides which budgets are open, and which children one round writes, in which order. Pure: `writes` sends them.
+//! Decides which nodes may be evicted, and which generated objects one round of a reconciliation writes, in which
+//! order. This module does no I/O; `writes` sends the requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +19,7 @@ use crate::child::{Child, ChildKind};
 use crate::diff::{Apply, IncompleteNode};
 use crate::lower::is_open;
 
-/// The nodes whose eviction is allowed now.
+/// Returns the nodes whose PodDisruptionBudget should allow an eviction now.
 pub(super) fn open_budgets(
     snapshot: &NamespaceSnapshot,
     incomplete: &BTreeMap<NodeName, IncompleteNode>,
@@ -28,12 +29,13 @@ pub(super) fn open_budgets(
     });
     allowed
         .map(|disruption| disruption.node.clone())
-        // A template that is about to be written has not been tried yet.
+        // A pod template that is about to be written has not had its dry run yet.
         .filter(|node| incomplete.contains_key(node) || has_wanted_template(snapshot, node))
         .collect()
 }
 
-/// The writes in batches of one kind, each of which is sent concurrently. Writes may wait for the rate limit, so budgets are closed first.
+/// Splits the writes into batches of one kind. The writes within a batch are sent concurrently. PodDisruptionBudgets
+/// that forbid eviction come first, because later writes may wait for the rate limit.
 pub(super) fn batches(writes: &mut [Apply]) -> Vec<&[Apply]> {
     writes.sort_by_key(|apply| apply.child.kind != ChildKind::PodDisruptionBudget || opens_budget(&apply.child));
     writes
@@ -49,22 +51,22 @@ fn ends_pod(apply: &Apply) -> bool {
     apply.child.body["spec"]["replicas"] == 0 && apply.differs.iter().any(|field| field == "spec.replicas")
 }
 
-/// Whether a child is written now.
+/// The decision whether a generated object is written in the current round.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     Write,
     Wait,
-    /// It waits because somebody undoes its writes; the text is for people.
+    /// The write is postponed because another client keeps reverting it. Holds the message for the user.
     ChangedBack(String),
 }
 
-/// The writes of children that follow from one snapshot.
+/// Tracks the writes of generated objects that are based on one snapshot of a namespace.
 pub(super) struct Round<'a> {
     backoff: &'a mut Backoff,
-    /// Of this round and the earlier ones of its reconciliation.
+    /// The objects written in this round and in earlier rounds of the same reconciliation.
     written: &'a mut WrittenChildren,
     now: Timestamp,
-    /// The owners of a child that this round could not write.
+    /// The manifests for which this round could not write some generated object.
     incomplete: BTreeSet<ObjectRef>,
     write_count: usize,
 }
@@ -91,7 +93,7 @@ impl<'a> Round<'a> {
         if self.write_count > 0 && (opens_budget(child) || ends_pod(apply)) {
             return Turn::Wait;
         }
-        // A pod is not made from half of what it needs.
+        // Hold the StatefulSet back until everything that its pod needs has been written.
         if child.kind == ChildKind::StatefulSet && self.incomplete.contains(object) {
             return Turn::Wait;
         }

@@ -11,10 +11,11 @@ use crate::lower::LiveFacts;
 use crate::observe::CachedManifests;
 use crate::secrets::{KeyLocation, SecretContents};
 
-/// Everything one round is made from.
+/// The state of a namespace at one moment and the plan computed from it. It is the input of one round of writes.
 pub(super) struct NamespaceSnapshot {
     pub(super) objects: NamespaceObjects,
-    /// With the manifests in force.
+    /// The namespace's manifests as they are in effect. For example, an invalid spec is replaced by the last accepted
+    /// one.
     pub(super) cached: CachedManifests,
     pub(super) state: ObservedState,
     pub(super) plan: NamespacePlan,

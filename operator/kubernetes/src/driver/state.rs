@@ -1,4 +1,4 @@
-//! The state of one reconciliation, and how it takes a snapshot.
+//! The state of one reconciliation, and the code that reads a namespace and computes its plan for each round.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -27,17 +27,19 @@ use crate::observe::{ObservationInput, agents, collect_manifests, live_children,
 use crate::placement::placement;
 use crate::secrets::key_locations;
 
-/// Each listed object queues its namespace. The pause also retries a failed write.
+/// The pause between reconciliations of a namespace that is still being listed, since every listed object would
+/// otherwise trigger one. It is also the retry delay for a failed write.
 const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
-/// How often the claim of another operator is read again.
+/// The interval for checking whether another operator still claims a namespace.
 const CLAIM_POLL: Duration = Duration::from_secs(30);
 
+/// The state of one reconciliation of a namespace, shared by its rounds of planning and writing.
 pub(super) struct Reconciliation<'a> {
     pub(super) context: &'a Context,
     pub(super) namespace: &'a Namespace,
     pub(super) backoff: Backoff,
     pub(super) failures: Failures,
-    /// Nodes of which something could not be written, and why: they are not restarted.
+    /// The nodes for which some generated object could not be written. They are not restarted.
     pub(super) incomplete: BTreeMap<NodeName, IncompleteNode>,
     pub(super) dry_runs: DryRuns,
     pub(super) admitted: Admitted,
@@ -85,7 +87,7 @@ impl Reconciliation<'_> {
             let secret_faults = std::mem::take(&mut state.observed.secret_faults);
             drop(state);
             state = self.read_state(&objects, manifests, now).await?;
-            // Those of refused specs are looked at again, too.
+            // Keep the Secret faults of rejected specs, so that those Secrets are checked again too.
             state.observed.secret_faults.extend(secret_faults);
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);
@@ -102,7 +104,8 @@ impl Reconciliation<'_> {
         }))
     }
 
-    /// Observes the objects that these manifests refer to.
+    /// Gathers the planner's input for these manifests from the cached objects, the Secrets and the nodes' latest
+    /// reports.
     async fn read_state(
         &self,
         objects: &NamespaceObjects,

@@ -1,4 +1,4 @@
-//! Statuses, and the events that report their transitions.
+//! Writes the statuses of manifests, and publishes Events for the conditions that have changed.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::cache::Kind;
 use crate::metrics::Failure;
 use crate::observe::running_agents;
 
-/// When a status that could not be written is tried again.
+/// The delay before a failed status write is retried.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Writes the statuses that are not there yet, and reports their transitions. None depends on another.
+/// Writes the statuses that have changed, concurrently, and publishes Events for their changed conditions.
 pub(super) async fn write(
     reconciliation: &Reconciliation<'_>,
     snapshot: &NamespaceSnapshot,
@@ -25,7 +25,7 @@ pub(super) async fn write(
 ) {
     let mut writes = outdated(&snapshot.cached.manifests, statuses);
     writes.retain(|write| !snapshot.cached.terminating.contains(&write.object));
-    // Until an operator that has just started has asked the agents, the status that is there says more.
+    // Until a newly started operator has polled the agents, a Bridge's stored status is more accurate than a new one.
     let is_unasked = reconciliation
         .context
         .reports
@@ -41,7 +41,7 @@ pub(super) async fn write(
     writes.collect::<()>().await;
 }
 
-/// Writes one status, then reports what it changed.
+/// Writes one status and publishes Events for its changed conditions. If the write fails, the namespace is requeued.
 async fn write_status(
     reconciliation: &Reconciliation<'_>,
     snapshot: &NamespaceSnapshot,

@@ -16,14 +16,16 @@ fn pods(objects: &NamespaceObjects) -> impl Iterator<Item = (NodeName, &Entry, &
     })
 }
 
-/// The nodes whose pod mounts their volume.
+/// Returns the nodes whose current pod mounts a persistent volume instead of an `emptyDir`.
 pub(super) fn on_volume(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     let pods = pods(objects).filter(|(_, _, pod)| !pod.has_disposable_disk);
     pods.map(|(node, ..)| node).collect()
 }
 
-/// The pods that are being deleted and may be succeeded while they still run, each with the end of its grace period. The store fences
-/// them. A pod whose volume is needed is never among them: only its kubelet knows that it has stopped voting.
+/// Returns the terminating pods that can safely be replaced while they still run, because an external database fences
+/// the old process. Each comes with its node and the end of its grace period.
+///
+/// A pod that depends on its persistent volume is never included: only its kubelet knows that it has stopped voting.
 fn leaving(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (NodeName, &Entry, Timestamp)> {
     pods(&snapshot.objects).filter_map(|(node, entry, pod)| {
         let is_fenced_by_store = pod.has_disposable_disk || snapshot.plan.desired.is_stored(&node);
@@ -33,13 +35,15 @@ fn leaving(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (NodeName, &Ent
     })
 }
 
-/// Those of them that their kubelet has not ended in time. A StatefulSet makes no successor while they exist.
+/// Returns the terminating pods of nodes with an external database whose grace period has expired. A StatefulSet
+/// creates no replacement while the old pod exists.
 pub(super) fn overdue(snapshot: &NamespaceSnapshot) -> Vec<(NodeName, &Entry)> {
     let overdue = leaving(snapshot).filter(|(_, _, due)| *due < snapshot.now);
     overdue.map(|(node, entry, _)| (node, entry)).collect()
 }
 
-/// Whether such a pod is being deleted. No watch reports the end of its grace period.
+/// Returns whether a pod of a node with an external database is terminating. The caller must then check again later,
+/// because no watch reports the end of a grace period.
 pub(super) fn is_waiting(snapshot: &NamespaceSnapshot) -> bool {
     leaving(snapshot).next().is_some()
 }

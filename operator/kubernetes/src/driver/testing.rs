@@ -19,7 +19,7 @@ use crate::secrets::{SecretContents, key_locations};
 use crate::testing::{Fixture, applied, node};
 
 impl NamespaceSnapshot {
-    /// The sample of four agencies. Every node has the wanted StatefulSet, and a pod that has just been made from it and runs.
+    /// Builds a snapshot of the four-agency sample. Every node has its desired StatefulSet and a new, running pod.
     pub(super) fn at_rest() -> Self {
         let fixture = Fixture::four_agencies();
         let children = fixture.children();
@@ -68,7 +68,7 @@ impl NamespaceSnapshot {
         }
     }
 
-    /// The same, with a plan that restarts these nodes.
+    /// Builds a snapshot of the four-agency sample with a plan that restarts these nodes.
     pub(super) fn restarting(nodes: &[&str]) -> Self {
         let mut snapshot = Self::at_rest();
         let steps = nodes.iter().map(|name| Step::RestartProcess(snapshot.process(name)));
@@ -76,13 +76,13 @@ impl NamespaceSnapshot {
         snapshot
     }
 
-    /// The process that the node's StatefulSet makes.
+    /// Returns the process that the node's StatefulSet would start.
     pub(super) fn process(&self, name: &str) -> Process {
         let mut all = self.plan.desired.processes.iter();
         all.find(|process| process.node == node(name)).unwrap().clone()
     }
 
-    /// A process of the node that needs another template.
+    /// Returns a process for the node that needs a different pod template.
     pub(super) fn changed_process(&self, name: &str) -> Process {
         Process {
             restart_digest: B256::ZERO,

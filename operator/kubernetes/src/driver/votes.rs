@@ -1,4 +1,5 @@
-//! Signs the acts of local agencies with their governance keys and submits them to a local node of the group.
+//! Signs the planned governance calls (*acts*, such as votes) with the keys of this namespace's agencies, and submits
+//! them to one of its nodes in the group.
 
 use althing_operator::governance::{Act, best_source, by_account, sign_acts};
 use althing_operator::name::AgencyName;
@@ -13,7 +14,8 @@ use crate::metrics::Failure;
 use crate::names;
 use crate::node_client::{RequestError, send};
 
-/// Submits the planned acts. They are idempotent, and are submitted again until a poll finds them on the chain.
+/// Signs and submits the plan's governance calls, such as votes and lease requests. They are idempotent, and are
+/// submitted again until a poll finds them on the chain.
 pub(super) async fn cast(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     if snapshot.plan.acts.is_empty() {
         return;

@@ -1,4 +1,6 @@
-//! One round of writes: the plan's steps, then children, then the metadata of keys. `round` decides about children.
+//! Performs one round of writes: first the plan's steps (keys, certificates and records), then the generated objects,
+//! then the metadata of key Secrets. The round ends after the first of these stages that writes anything. The `round`
+//! module decides which generated objects are due.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +24,8 @@ use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
 impl Reconciliation<'_> {
-    /// Writes what is missing; returns the wanted children when nothing was written, so that the snapshot still holds.
+    /// Performs one round of writes. Returns `None` if anything was written, in which case the caller needs a new
+    /// snapshot. Otherwise returns the desired objects.
     pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Result<Option<Vec<Child>>, WriteError> {
         let live = &snapshot.state.live;
         let open_budgets = open_budgets(snapshot, &self.incomplete);
@@ -56,9 +59,10 @@ impl Reconciliation<'_> {
         Ok((!has_written).then_some(children))
     }
 
-    /// Keys, certificates, requests, records.
+    /// Runs the plan's steps that create keys, certificates, signing requests and records, except those in back-off.
+    /// Returns the number of successful steps.
     async fn write_steps(&mut self, snapshot: &NamespaceSnapshot, lowering: &LoweringContext<'_>) -> usize {
-        // In every round, because a tenant can keep a reconciliation from reaching its end.
+        // Prune the back-off entries in every round, because a tenant can keep a reconciliation from reaching its end.
         let acts = snapshot.plan.acts.iter().map(BackoffKey::of_act);
         let pending: BTreeSet<_> = snapshot
             .plan
@@ -68,7 +72,7 @@ impl Reconciliation<'_> {
             .chain(acts)
             .collect();
         self.backoff.retain(|key| key.is_child() || pending.contains(key));
-        // A step follows from several manifests: a change of any ends its pause.
+        // A step depends on several manifests, so a change to any manifest ends its back-off.
         let manifests = snapshot
             .plan
             .statuses

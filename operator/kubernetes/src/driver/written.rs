@@ -1,4 +1,5 @@
-//! The children that one reconciliation has written, so that a child which somebody changes back is not written in a loop.
+//! Tracks the objects that one reconciliation has written, so that an object which another client keeps reverting is
+//! not written in a loop.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,11 +8,12 @@ use alloy_primitives::B256;
 use crate::child::{Child, ChildKind};
 use crate::json;
 
+/// The generated objects that the current reconciliation has written.
 #[derive(Debug, Default)]
 pub(super) struct WrittenChildren {
-    /// The digest of the last body that was written of each child.
+    /// The digest of the last written body of each object, by kind and name.
     bodies: BTreeMap<(ChildKind, String), B256>,
-    /// The digests of the bodies that were given a second write.
+    /// The digests of the bodies that have already been allowed a second write, which tests for changes by admission.
     repeated: BTreeSet<B256>,
 }
 
@@ -21,14 +23,16 @@ impl WrittenChildren {
             .insert((child.kind, child.name.clone()), json::digest(&child.body));
     }
 
-    /// Lets the body be written once more, which shows whether admission changes it.
+    /// Allows the same body of `child` to be written one more time. The second write shows whether an admission
+    /// controller changes it.
     pub(super) fn allow_repeat(&mut self, child: &Child) {
         if self.repeated.insert(json::digest(&child.body)) {
             self.take(child);
         }
     }
 
-    /// Forgets the child; whether this very body was written. Another body follows from a newer plan, not from somebody's edit.
+    /// Removes the record of `child`, and returns whether exactly this body was already written. If so, another client
+    /// has reverted the write. A different body only means that the plan has changed.
     pub(super) fn take(&mut self, child: &Child) -> bool {
         self.bodies.remove(&(child.kind, child.name.clone())) == Some(json::digest(&child.body))
     }

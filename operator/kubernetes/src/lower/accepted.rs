@@ -1,5 +1,5 @@
-//! ConfigMap with the last accepted spec of an object, which stays in force while the manifest is invalid. A node's is an annotation of
-//! its existing ConfigMap.
+//! Builds the ConfigMaps that record the last accepted spec of each manifest, which stays in effect while the manifest
+//! is invalid. A Node's record is instead an annotation on its existing ConfigMap.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
 impl LoweringContext<'_> {
-    /// One for each object that has such a record.
+    /// Builds a ConfigMap with the last accepted spec for each manifest that has one, except Nodes.
     pub(super) fn accepted(&self) -> impl Iterator<Item = Child> {
         let records = self.desired.accepted.iter();
         let records = records.filter(|(object, _)| !matches!(object, ObjectRef::Node(_)));

@@ -1,4 +1,7 @@
-//! The children of a bridge's agent. A StatefulSet never has two pods of one name, and two agents with one key would take each other's nonces.
+//! Builds the Kubernetes objects of a bridge agent: a StatefulSet, ServiceAccount, ConfigMap and two NetworkPolicies.
+//!
+//! A StatefulSet is used because it never has two pods with the same name. Two agents with one key would take each
+//! other's transaction nonces.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv6Addr, SocketAddr};
@@ -19,12 +22,13 @@ use super::{egress, given, security};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::{self, label};
 
-/// The name of the container that is the agent.
+/// The name of the container that runs a bridge agent.
 pub const AGENT_CONTAINER: &str = althing_bridge_types::PROGRAM;
 const FOLDER: &str = "/etc/althing";
 
 impl LoweringContext<'_> {
-    /// An agent that cannot be planned now keeps what it has.
+    /// Builds the objects of all planned bridge agents. An agent that cannot be planned at present is skipped, and
+    /// keeps its existing objects.
     pub(super) fn agents(&self) -> impl Iterator<Item = Child> {
         let planned = self.desired.agents.iter().filter_map(|(name, agent)| {
             Some(AgentContext {
@@ -47,7 +51,7 @@ struct AgentContext<'a> {
 
 impl AgentContext<'_> {
     fn children(mut self) -> [Child; 5] {
-        // The agent is its agency's, and so are the machines that it may run on.
+        // An agent belongs to its agency, so the agency's template decides which machines it may run on.
         let agency = self.lowering.builder(&ObjectRef::Agency(self.name.agency().clone()));
         self.builder.template = agency.map(|it| it.template).unwrap_or_default();
         let child = |kind, suffix: &str, content| {
@@ -84,7 +88,8 @@ impl AgentContext<'_> {
         labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
     }
 
-    /// The foreign endpoints are in a Secret that the operator does not read, so narrowed egress assumes the port of HTTPS.
+    /// Builds the spec of the NetworkPolicy for the agent's pod. If egress is restricted, it assumes port 443 for the
+    /// foreign chain, whose endpoints are in a Secret that the operator does not read.
     fn policy(&self) -> Value {
         let ports = BTreeSet::from_iter(self.agent.endpoints_secret.as_ref().map(|_| 443));
         json!({
@@ -95,7 +100,8 @@ impl AgentContext<'_> {
         })
     }
 
-    /// Policies add up, so this one lets the agent in without a change to those of the nodes.
+    /// Builds the spec of a NetworkPolicy that lets the agent reach the RPC port of its nodes. Policies are additive,
+    /// so the nodes' own policies need no change.
     fn policy_of_nodes(&self) -> Value {
         let ports = self.agent.nodes.iter().flat_map(|node| {
             let wanted = self.lowering.manifests.nodes.get(node).map(crate::placement::ports);
@@ -112,7 +118,8 @@ impl AgentContext<'_> {
         })
     }
 
-    /// Kubernetes replaces the pod: an agent takes no turn, because transfers only wait while it is away.
+    /// Builds the spec of the agent's StatefulSet. Unlike for nodes, Kubernetes replaces the pod by itself: an agent
+    /// needs no coordinated restart, because transfers merely wait while it is down.
     fn stateful_set(&self) -> Value {
         let template = &self.builder.template;
         let mut labels = template.labels.clone();
@@ -166,7 +173,10 @@ impl AgentContext<'_> {
         pod
     }
 
-    /// Only the named keys are mounted, so that naming the Secret of a private key as endpoints does not bring that key into the pod.
+    /// Returns the sources of the projected volume with the agent's configuration, keys and endpoints.
+    ///
+    /// Only named entries of each Secret are mounted, so a manifest cannot bring another private key into the pod by
+    /// naming its Secret as the endpoints Secret.
     fn files(&self) -> Vec<Value> {
         let item = |key: &str, path: &str| json!({"key": key, "path": path});
         let own = names::key_secret(&Identity::Agent(self.name.clone()));

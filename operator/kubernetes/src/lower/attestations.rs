@@ -1,4 +1,5 @@
-//! ConfigMap of an own agency, or of the registrar: what its key signed for others. Without an owner, so that sequences outlive the manifest.
+//! Builds the ConfigMaps that store the attestations (signed public facts) of this namespace's agencies and registrar.
+//! They have no owner reference, so that the sequence numbers outlive the manifest.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +11,14 @@ use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
 impl LoweringContext<'_> {
-    /// The records, as they were observed.
+    /// Builds the ConfigMaps for all observed attestation records, with their content unchanged.
     pub(super) fn records(&self) -> impl Iterator<Item = Child> {
         let records = self.identities.iter();
         records.filter_map(|(signer, found)| self.attestations(signer, found.attestations.as_deref()?))
     }
 
-    /// The object that keeps what a key signed; none of one that signs nothing for others.
+    /// Builds the ConfigMap that stores `record`, the attestations that `signer` has signed. Returns `None` if this
+    /// kind of identity signs no attestations, or if its manifest is gone.
     pub fn attestations(&self, signer: &Identity, record: &str) -> Option<Child> {
         let builder = self.builder(&names::owner_of(signer))?;
         let data = BTreeMap::from([(names::ATTESTATIONS_FILE, record)]);

@@ -1,9 +1,12 @@
-//! PodDisruptionBudget of a node: closed, and opened for one node at a time by the plan.
+//! Builds a node's PodDisruptionBudget. It is normally *closed*, which forbids eviction. The plan *opens* it for one
+//! node at a time.
 //!
-//! While it is closed, a pod that is not ready is not evicted either (`IfHealthyBudget`): "not ready" means not in sync or
-//! not connected, and such a sealer may be the one a group still needs; when a network is cut every sealer is not ready, and
-//! a drain would take them all. A node proven stopped is replaced by the plan, not through evictions. While it is open, the
-//! pod goes whatever its state (`AlwaysAllow`): with one pod, `IfHealthyBudget` would hold one that is not ready for ever.
+//! A closed budget also protects a pod that is not ready (`IfHealthyBudget`). Such a node is only out of sync or
+//! disconnected, and its group may still need it as a sealer. During a network partition no sealer is ready, and a
+//! drain would otherwise evict them all. A node that is known to have stopped is replaced by the plan, not by eviction.
+//!
+//! An open budget allows eviction in any state (`AlwaysAllow`). With a single pod, `IfHealthyBudget` would protect an
+//! unready pod for ever.
 
 use althing_operator::name::NodeName;
 use k8s_openapi::api::policy::v1::PodDisruptionBudgetSpec;
@@ -18,17 +21,17 @@ use crate::names;
 
 const CLOSED: (i32, &str) = (0, "IfHealthyBudget");
 
-/// Whether a PodDisruptionBudget allows an eviction.
+/// Returns whether a node's PodDisruptionBudget allows an eviction.
 pub(crate) fn is_open(budget: &Value) -> bool {
     budget["spec"]["maxUnavailable"] == 1
 }
 
-/// The merge patch that closes an open PodDisruptionBudget.
+/// Builds the merge patch that makes the PodDisruptionBudget with this UID forbid evictions.
 pub(crate) fn closing_patch(uid: &str) -> Value {
     json!({"metadata": {"uid": uid}, "spec": {"maxUnavailable": CLOSED.0, "unhealthyPodEvictionPolicy": CLOSED.1}})
 }
 
-/// The budget of the node's one pod.
+/// Builds the PodDisruptionBudget for a node's pod. It forbids eviction unless the node is in `open_budgets`.
 pub(super) fn budget(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, node: &NodeName) -> Child {
     let (evictable, unhealthy) = if lowering.open_budgets.contains(node) {
         (1, "AlwaysAllow")

@@ -1,4 +1,5 @@
-//! ConfigMap with the record of an agency's gossiped bundle. The Consortium owns it, because the agency may have no manifest.
+//! Builds the ConfigMaps that store each agency's gossiped bundle of public facts. The Consortium owns them, because
+//! the agency may have no manifest in this namespace.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,6 @@
-//! Secrets with certificates: public, but together with what they are used with. Keys are Secrets of their own, so that a
-//! renewal never touches one.
+//! Builds the Secrets that hold certificates, together with their trust anchors and signing requests.
+//!
+//! Their content is public. Private keys are in separate Secrets, so that renewing a certificate never touches a key.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -19,7 +20,8 @@ use crate::names::{self, MountedIdentity};
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
-/// The first certificate of a PEM chain. A text without one is returned unchanged, so that its parser reports the error.
+/// Returns the first certificate of a PEM chain. A text without a certificate is returned unchanged, so that the
+/// caller's parser reports the error.
 pub fn leaf(pem: &str) -> &str {
     let first = || {
         let from = pem.find(BEGIN)?;
@@ -29,7 +31,7 @@ pub fn leaf(pem: &str) -> &str {
     first().unwrap_or(pem)
 }
 
-/// A certificate of a node and those it trusts, as the plan rendered them.
+/// Builds the Secret with one of a node's certificates and its trust anchors, from the files in the plan.
 pub(super) fn mounted(node: &NodeContext<'_>, mounted: &MountedIdentity) -> Child {
     let files = mounted.public();
     let data = files.filter_map(|(key, path)| Some((key, (*node.texts.get(path)?).to_owned())));
@@ -48,7 +50,8 @@ fn secret(builder: &ChildBuilder<'_>, name: String, retention: Retention, data: 
 }
 
 impl LoweringContext<'_> {
-    /// The certificates of the consortiums and agencies of the namespace, as they were observed.
+    /// Builds the certificate Secrets of the namespace's consortiums and agencies, from the certificates and signing
+    /// requests that were observed.
     pub(super) fn certificates(&self) -> impl Iterator<Item = Child> {
         let observed = self
             .identities
@@ -61,9 +64,11 @@ impl LoweringContext<'_> {
             })
     }
 
-    /// The Secret that holds an identity's certificate, its request, or both. Steps that issue or store a certificate write this same form,
-    /// so lowering it again changes nothing. `None` for identities without such a Secret: a governance account, a chain key bought
-    /// elsewhere, and identities whose owner is gone.
+    /// Builds the Secret that holds an identity's certificate, its signing request, or both. The steps that issue or
+    /// store a certificate use this function too, so later reconciliations find no difference.
+    ///
+    /// Returns `None` if the identity has no such Secret: it is an account or a user-provided chain key, or its
+    /// manifest is gone.
     pub fn certificate(&self, identity: &Identity, certificate: Option<&str>, request: Option<&str>) -> Option<Child> {
         let name = names::certificate_secret(identity)?;
         let builder = self.builder(&names::owner_of(identity))?;
@@ -81,7 +86,7 @@ impl LoweringContext<'_> {
         if let Some(request) = request {
             data.insert(names::REQUEST_FILE, request.to_owned());
         }
-        // The chain certificate is what others have pinned: it stays with its key.
+        // Other agencies have pinned the chain certificate, so it outlives the manifest, as its key does.
         let retention = match identity {
             Identity::ChainCa(_) => Retention::Unowned,
             _ => Retention::Owned,
@@ -89,8 +94,9 @@ impl LoweringContext<'_> {
         Some(secret(&builder, name, retention, data))
     }
 
-    /// The public files that lie beside the key of an agency's applications, and make its Secret the SDK's folder (ADR 0072). `None` until
-    /// there is a certificate.
+    /// Returns the names and contents of the public files that are stored beside an agency's SDK key: the
+    /// configuration, trust anchors and certificate. They let applications mount that Secret as the SDK's folder (ADR
+    /// 0072). Returns `None` until the certificate exists.
     pub fn sdk_files(&self, agency: &AgencyName) -> Option<[(&'static str, String); 3]> {
         let identity = Identity::Sdk(agency.clone());
         let certificate = self.identities.get(&identity)?.certificate.as_deref()?;
@@ -102,7 +108,7 @@ impl LoweringContext<'_> {
         // Each node's own Service, because that of a group may lead to a node of another agency, which refuses this certificate.
         let nodes = self.manifests.nodes.iter();
         let own = nodes.filter(|(_, node)| node.spec.agency == agency.as_str());
-        // A node without a process in the plan is only held up, and may well be serving.
+        // Skip only nodes that are known to have no group. A node that could not be planned may well be serving.
         let processes = &self.desired.processes;
         let own = own.filter(|(name, _)| !processes.iter().any(|it| it.node == **name && it.groups.is_empty()));
         let addresses = own.filter_map(|(name, _)| self.live.channels.get(name).copied());
@@ -114,18 +120,21 @@ impl LoweringContext<'_> {
         ])
     }
 
-    /// A certificate, followed by the one that is sent along with it.
+    /// Returns the PEM chain that an identity presents: its certificate, followed by its agency's if that is the
+    /// issuer.
     fn chain(&self, identity: &Identity, certificate: &str) -> String {
         bundle(iter::once(leaf(certificate)).chain(self.issuer(identity)))
     }
 
-    /// While a consortium is held nothing is known of what it trusts, and clients keep what they have.
+    /// Returns the trust anchors, in PEM, to store beside an identity's certificate. While the consortium cannot be
+    /// planned they are unknown, and the stored ones are kept.
     fn trusted(&self, identity: &Identity, certificate: Option<&str>, builder: &ChildBuilder<'_>) -> Option<String> {
         let anchors = self.anchors(identity, certificate, builder);
         anchors.or_else(|| self.identities.get(identity)?.trusted.clone())
     }
 
-    /// The trust anchors for users of a certificate: its client authority if it has one, else the chain certificates.
+    /// Returns the trust anchors, in PEM, for users of an identity's certificate: the agency's separate client CA if
+    /// one applies, and otherwise the consortium's root certificates. Returns `None` if they are unknown or not needed.
     fn anchors(&self, identity: &Identity, certificate: Option<&str>, builder: &ChildBuilder<'_>) -> Option<String> {
         let authority = match identity {
             // The channel verifies clients with the anchors of the node's other certificate.
@@ -148,7 +157,8 @@ impl LoweringContext<'_> {
         }
     }
 
-    /// The certificate that is sent along with a leaf: its agency's. Roots are not sent, but trusted.
+    /// Returns the intermediate certificate to send with an identity's certificate, which is its agency's. Returns
+    /// `None` if the issuer is a root, which peers already have.
     fn issuer(&self, identity: &Identity) -> Option<&str> {
         let agency = self.agency(identity)?;
         let is_under_agency = match identity {
@@ -162,7 +172,8 @@ impl LoweringContext<'_> {
         Some(leaf(issuer.filter(|_| is_under_agency)?.certificate.as_deref()?))
     }
 
-    /// The agency that an identity belongs to.
+    /// Returns the agency of an Agency's or a Node's identity, or `None` for other identities and for missing
+    /// manifests.
     fn agency(&self, identity: &Identity) -> Option<&AgencyName> {
         let name = match names::owner_of(identity) {
             ObjectRef::Agency(name) => name.to_string(),

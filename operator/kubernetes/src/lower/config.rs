@@ -1,4 +1,5 @@
-//! ConfigMap of a node: every public file but its certificates, by name. A group more is a file more, and no other pod.
+//! Builds a node's ConfigMap, which holds all its public files except certificates. Joining a group only adds files
+//! here, and needs no new pod.
 
 use althing_operator::status::ObjectRef;
 use serde_json::{Map, json};
@@ -7,8 +8,8 @@ use super::node::NodeContext;
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
-/// `config.ini`, `nodes.json`, `node.nodeid`, and `group.N.genesis`, `group.N.ini` and, where they exist, `group.N.checkpoint` and
-/// `group.N.recovery` of every group.
+/// Builds the ConfigMap with a node's `config.ini`, `nodes.json` and `node.nodeid`. For each group it also holds
+/// `group.N.genesis`, `group.N.ini` and, if they exist, `group.N.checkpoint` and `group.N.recovery`.
 pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     let mut texts = node.texts.clone();
     let elsewhere: Vec<_> = node.mounted.iter().flat_map(|mounted| mounted.public()).collect();
@@ -17,7 +18,8 @@ pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     let object = ObjectRef::Node(node.process.node.clone());
     let accepted = node.lowering.desired.accepted.get(&object);
     let accepted = accepted.map(|spec| (annotation::ACCEPTED.to_owned(), spec.clone()));
-    // The StatefulSet's note is not enough: its deletion takes the pod along, which is the only other record.
+    // Record the last working image here too. Deleting the StatefulSet removes both its annotation and the pod, which
+    // is the only other record.
     let proven_image = node.lowering.live.images.get(&node.process.node);
     let proven_image = proven_image.map(|image| (annotation::IMAGE.to_owned(), image.clone()));
     node.builder.annotated(

@@ -1,4 +1,4 @@
-//! The input of lowering.
+//! The input for lowering, which translates a plan into Kubernetes objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,25 +11,26 @@ use super::facts::LiveFacts;
 use crate::child::ChildBuilder;
 use crate::settings::Settings;
 
-/// Everything the children of one namespace depend on.
+/// Everything that is needed to build the Kubernetes objects of one namespace from its plan.
 #[derive(Clone, Copy, Debug)]
 pub struct LoweringContext<'a> {
-    /// The objects of the namespace, as the API server holds them: with uids.
+    /// The manifests of the namespace, including the UIDs that owner references need.
     pub manifests: &'a NamespaceManifests,
-    /// The plan.
+    /// The desired state that the planner has computed.
     pub desired: &'a Desired,
-    /// The observed identities; their certificates and requests are lowered unchanged.
+    /// The observed keys and certificates. Certificates and signing requests are copied unchanged into the generated
+    /// Secrets.
     pub identities: &'a BTreeMap<Identity, ObservedIdentity>,
     /// The operator's startup settings.
     pub settings: &'a Settings,
-    /// Values of existing children that a new rendering preserves.
+    /// The values of existing objects that must be preserved when they are generated again.
     pub live: &'a LiveFacts,
     /// The nodes that may be evicted now.
     pub open_budgets: &'a BTreeSet<NodeName>,
 }
 
 impl<'a> LoweringContext<'a> {
-    /// The metadata shared by an object's children; `None` if the object does not exist.
+    /// Returns a builder for the generated objects of the manifest `object`, or `None` if that manifest does not exist.
     pub fn builder(&self, object: &ObjectRef) -> Option<ChildBuilder<'a>> {
         ChildBuilder::of(self.manifests, object)
     }

@@ -1,6 +1,8 @@
-//! The connections that a pod may open: all, or with `spec.template.egress` those that it needs.
+//! Builds the egress rules of NetworkPolicies. A pod may connect anywhere, unless `spec.template.egress` restricts it
+//! to the connections that it needs.
 //!
-//! A NetworkPolicy knows no host names, and the operator does not read the address of a store. So both are allowed by their ports.
+//! A NetworkPolicy cannot match host names, and the operator does not read the address of an external database. Such
+//! destinations are therefore allowed by port.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,12 +17,13 @@ use super::node::NodeContext;
 use super::pod::port;
 use crate::names::label;
 
-/// OpenShift's name servers listen on the second.
+/// The ports on which pods may reach DNS servers. OpenShift's servers listen on 5353.
 const DNS_PORTS: [i32; 2] = [53, 5353];
 const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
 
-/// The ports of a node's store, of its backups' target, and of its peers in other namespaces.
+/// Returns the ports that a node connects to outside its namespace: those of its external database, its S3 backup
+/// target and its external peers.
 pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     let lowering = node.lowering;
     let name = &node.process.node;
@@ -40,7 +43,7 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
         None => &[],
         Some(Some(StorageEngine::PostgreSQL)) => &[POSTGRESQL_PORT],
         Some(Some(StorageEngine::MongoDB)) => &[MONGODB_PORT],
-        // The spec of a node that moves out no longer names the server's kind.
+        // The spec of a node that is migrating out of its database no longer names the database's engine.
         Some(_) => &[POSTGRESQL_PORT, MONGODB_PORT],
     };
     let backups = node.spec.backup.as_ref().filter(|it| it.target.starts_with("s3://"));
@@ -48,9 +51,10 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     peers.chain(store.iter().copied()).chain(backups).collect()
 }
 
-/// The rules of a pod that dials these ports outside its namespace. In a rule, no destination or no port means all.
+/// Builds the egress rules for a pod that connects to `ports` outside its namespace. If `egress` is `None`, all traffic
+/// is allowed. Within a rule, an empty list of destinations or ports matches all.
 pub(super) fn rules(egress: Option<&Egress>, ports: &BTreeSet<u16>) -> Vec<NetworkPolicyEgressRule> {
-    // Explicit, for namespaces that deny by default.
+    // Allow everything explicitly, for namespaces that deny egress by default.
     let Some(egress) = egress else {
         return vec![rule(vec![], vec![])];
     };
@@ -102,7 +106,8 @@ fn rule(to: Vec<NetworkPolicyPeer>, ports: Vec<NetworkPolicyPort>) -> NetworkPol
     }
 }
 
-/// Not `{}`, which the comparison with the live object could not tell from an absent selector.
+/// Returns a selector that matches every namespace. It avoids `{}`, which the comparison with the live object could not
+/// distinguish from an absent selector.
 fn every_namespace() -> LabelSelector {
     LabelSelector {
         match_labels: None,

@@ -1,4 +1,5 @@
-//! Values of existing children that a new rendering preserves.
+//! Extracts the values of existing objects that the generated objects depend on, such as a volume's class or a node's
+//! last working image.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -12,44 +13,47 @@ use crate::child::ChildKind;
 use crate::diff::{LiveChild, LiveChildren};
 use crate::names::{self, annotation};
 
-/// Facts of live children that rendering them again keeps.
+/// The values of existing objects that must be preserved or taken into account when objects are generated again.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LiveFacts {
-    /// The image that each node last ran successfully. It keeps it when its manifest names none: neither another operator nor a field taken out
-    /// changes what it runs. Read from the annotation of its ConfigMap, else of its StatefulSet. With the ConfigMap gone and no
-    /// note left, it is the image that the operator asked for last; never that of the container, which somebody may have edited.
+    /// The image that each node last ran successfully. A node keeps this image while its manifest names none, so
+    /// neither upgrading the operator nor removing the field changes what it runs.
+    ///
+    /// It is read from an annotation on the node's ConfigMap, or else on its StatefulSet. If the ConfigMap is gone and
+    /// no annotation is left, it is the image that the operator last requested. The container's own image is never
+    /// used, because somebody may have edited it.
     pub images: BTreeMap<NodeName, String>,
-    /// The volume of each node, once it is there.
+    /// The data volume of each node that already has one.
     pub volumes: BTreeMap<NodeName, Volume>,
-    /// The nodes whose claim is being deleted.
+    /// The nodes whose PersistentVolumeClaim is being deleted.
     pub leaving: BTreeSet<NodeName>,
-    /// The nodes whose present pod mounts their volume.
+    /// The nodes whose current pod mounts a persistent volume instead of an `emptyDir`.
     pub on_volume: BTreeSet<NodeName>,
     /// The ports that each node's process listens on. Ports changed in the manifest take effect at the next restart.
     pub ports: BTreeMap<NodeName, Ports>,
-    /// The port of the machines that Kubernetes has chosen for each node's external Service.
+    /// The `nodePort` that Kubernetes has assigned to each node's external Service.
     pub node_ports: BTreeMap<NodeName, u64>,
-    /// The address of each node's channel: the cluster IP that Kubernetes has chosen for its Service, and the port there.
+    /// The address at which FISCO SDKs reach each node: the cluster IP and the channel port of its Service.
     pub channels: BTreeMap<NodeName, SocketAddr>,
-    /// The groups that have their Service.
+    /// The groups whose Service already exists.
     pub group_services: BTreeSet<GroupName>,
-    /// The nodes that have a disruption budget.
+    /// The nodes that have a PodDisruptionBudget.
     pub budgets: BTreeSet<NodeName>,
 }
 
-/// A volume as its claim has it.
+/// A node's data volume, as its PersistentVolumeClaim describes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Volume {
-    /// Its storage class.
+    /// The name of the volume's storage class.
     pub class: Option<String>,
-    /// The size that was requested.
+    /// The size that the claim requests, as a Kubernetes quantity.
     pub request: String,
-    /// The size that it has.
+    /// The volume's actual size as a Kubernetes quantity, or `None` until the claim is bound.
     pub capacity: Option<String>,
 }
 
 impl LiveFacts {
-    /// Extracts the facts from live children, skipping unreadable values.
+    /// Extracts the values from the existing objects of a namespace, skipping unreadable ones.
     pub fn of(live: &LiveChildren) -> Self {
         let mut facts = Self::default();
         for child in live.values() {
@@ -66,7 +70,8 @@ impl LiveFacts {
                     facts.images.extend(annotated_image(child).map(|image| (node, image)));
                 }
                 ChildKind::StatefulSet if child.name == names::node(&node) => {
-                    // A ConfigMap without a note says that no image has run yet; a missing one says nothing.
+                    // A ConfigMap without the annotation means that no image has run yet. If the ConfigMap is missing,
+                    // that is unknown.
                     let is_unknown = !live.contains_key(&(ChildKind::ConfigMap, names::config(&node)));
                     if let Some(image) =
                         annotated_image(child).or_else(|| requested_image(child).filter(|_| is_unknown))
@@ -106,7 +111,8 @@ fn annotated_image(child: &LiveChild) -> Option<String> {
     text(child, &["metadata", "annotations", annotation::IMAGE]).filter(|image| !image.is_empty())
 }
 
-/// The image that the operator asked for when it wrote the pod template.
+/// Returns the image that the operator requested when it wrote a StatefulSet's pod template, from the process
+/// annotation.
 fn requested_image(set: &LiveChild) -> Option<String> {
     let process = text(
         set,
@@ -115,7 +121,8 @@ fn requested_image(set: &LiveChild) -> Option<String> {
     super::PodProcess::read(&process).ok()?.container?.image
 }
 
-/// The volume of a claim; none while it has none and can be made again as the manifest says.
+/// Returns the volume of a PersistentVolumeClaim, or `None` while the claim has no volume and can still be recreated
+/// from the manifest.
 fn volume(claim: &LiveChild) -> Option<Volume> {
     (!claim.is_empty_claim()).then(|| Volume {
         class: text(claim, &["spec", "storageClassName"]),

@@ -1,4 +1,5 @@
-//! ConfigMap of a group: its genesis, recorded once. Immutable, and without an owner: the record outlives the manifest.
+//! Builds the ConfigMap that records a group's genesis. It is immutable, and has no owner reference, so it outlives the
+//! Group manifest.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use super::context::LoweringContext;
 use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
-/// The record of a genesis, verbatim.
+/// Builds the immutable ConfigMap that holds a genesis document verbatim. Returns `None` if the Group does not exist.
 pub(super) fn config_map(lowering: &LoweringContext<'_>, record: &GenesisRecord) -> Option<Child> {
     let builder = lowering.builder(&ObjectRef::Group(record.group.clone()))?;
     let data = BTreeMap::from([(names::GENESIS_FILE, record.document.as_str())]);
@@ -24,7 +25,8 @@ pub(super) fn config_map(lowering: &LoweringContext<'_>, record: &GenesisRecord)
 }
 
 impl LoweringContext<'_> {
-    /// The object that records a genesis: to be created, never changed.
+    /// Builds the ConfigMap that records a group's genesis, which is created once and never changed. Returns `None` if
+    /// the Group does not exist.
     pub fn genesis(&self, record: &GenesisRecord) -> Option<Child> {
         config_map(self, record)
     }

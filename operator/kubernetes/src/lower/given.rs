@@ -24,7 +24,7 @@ pub(super) fn projection(secret: &GivenSecret) -> VolumeProjection {
     }
 }
 
-/// Whether the pods of a StatefulSet have the files of this Secret.
+/// Returns whether the pod template of the StatefulSet `set` already mounts the files of this user-provided Secret.
 pub(crate) fn is_given(set: &Value, secret: &GivenSecret) -> bool {
     let sources = set.pointer("/spec/template/spec/volumes/0/projected/sources");
     let mut sources = sources.and_then(Value::as_array).into_iter().flatten();

@@ -1,4 +1,5 @@
-//! Service and NetworkPolicy of a group: one address for its clients (ADR 0045). `driver/endpoints` labels the pods behind it.
+//! Builds the Service and NetworkPolicy that give a group's clients one address for all its nodes (ADR 0045).
+//! `driver/endpoints` labels the pods behind the Service.
 
 use std::collections::BTreeMap;
 
@@ -22,10 +23,12 @@ use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, label};
 use crate::settings::Settings;
 
-/// Kubernetes' default, written out so that the comparison with the live Service covers it.
+/// The timeout of a group Service's session affinity. This is Kubernetes' default, set explicitly so that the
+/// comparison with the live Service covers it.
 const AFFINITY_SECONDS: i32 = 3 * 3600;
 
-/// None unless the manifest asks for the Service.
+/// Builds the Service and NetworkPolicy for a group's clients. Returns `None` unless the Group's manifest requests a
+/// Service.
 pub(super) fn children(lowering: &LoweringContext<'_>, group: &GroupName) -> Option<[Child; 2]> {
     let wanted = lowering.manifests.groups.get(group)?.spec.service()?;
     let builder = lowering.builder(&ObjectRef::Group(group.clone()))?;
@@ -41,7 +44,7 @@ pub(super) fn children(lowering: &LoweringContext<'_>, group: &GroupName) -> Opt
 }
 
 fn service(wanted: &GroupService, selector: BTreeMap<String, String>) -> ServiceSpec {
-    // `Local` keeps a client's address, by which the policy admits it and the node gives it a share.
+    // `Local` preserves the client's IP address, which the NetworkPolicy and the node's per-client limits depend on.
     let (kind, traffic) = match wanted.type_ {
         None | Some(ServiceType::ClusterIP) => ("ClusterIP", None),
         Some(ServiceType::NodePort) => ("NodePort", Some("Local")),
@@ -52,7 +55,7 @@ fn service(wanted: &GroupService, selector: BTreeMap<String, String>) -> Service
         external_traffic_policy: traffic.map(str::to_owned),
         selector: Some(selector),
         ip_family_policy: service::families(kind),
-        // A filter exists only on the node that installed it.
+        // Keep a client on one node, because a JSON-RPC filter exists only on the node that installed it.
         session_affinity: Some("ClientIP".to_owned()),
         session_affinity_config: Some(SessionAffinityConfig {
             client_ip: Some(ClientIPConfig {
@@ -78,7 +81,7 @@ fn policy(wanted: &GroupService, selector: BTreeMap<String, String>) -> NetworkP
         }),
         ..NetworkPolicyPeer::default()
     }));
-    // By name, because each node may have another number.
+    // Refer to ports by name, because nodes may use different numbers.
     let named = |name: &str| NetworkPolicyPort {
         port: Some(IntOrString::String(name.to_owned())),
         protocol: Some("TCP".to_owned()),
@@ -95,10 +98,12 @@ fn policy(wanted: &GroupService, selector: BTreeMap<String, String>) -> NetworkP
     }
 }
 
-/// With a node's own names, its chain of certificates then stays within the 16 KiB that statuses and peers accept.
+/// The maximum total length of the DNS names of group Services in a node's certificate. Together with the node's own
+/// names, this keeps its certificate chain within the 16 KiB that statuses and peers accept.
 pub(crate) const GROUP_NAMES_BYTES: usize = 4096;
 
-/// The names of the groups' Services that the certificates of nodes hold. Services that exist come first, and those beyond [`GROUP_NAMES_BYTES`] are missing.
+/// Returns the DNS names of each group's Service, for the nodes' certificates. Groups whose names do not fit into
+/// [`GROUP_NAMES_BYTES`] are omitted, and existing Services have priority.
 pub(crate) fn group_names<'a>(
     manifests: &'a NamespaceManifests,
     settings: &Settings,

@@ -1,4 +1,4 @@
-//! ServiceAccount of a node's pod. Its token is not mounted.
+//! Builds the ServiceAccount of a node's pod. Its API token is not mounted.
 
 use serde_json::{Map, json};
 
@@ -6,7 +6,8 @@ use super::node::NodeContext;
 use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
-/// Users may add `imagePullSecrets` to it: fields that are not set here are left alone.
+/// Builds the ServiceAccount of a node's pod. Users may add `imagePullSecrets` to it, because fields that are not set
+/// here are left alone.
 pub(super) fn service_account(node: &NodeContext<'_>) -> Child {
     let content = Map::from_iter([("automountServiceAccountToken".to_owned(), json!(false))]);
     node.builder.child(

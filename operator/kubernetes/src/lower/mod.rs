@@ -1,4 +1,5 @@
-//! Plan → children: one file per rendered kind. Pure: no clock, no randomness, nothing private.
+//! *Lowers* a plan: translates it into the Kubernetes objects (children) that should exist. Each submodule builds one
+//! sort of object, or a part of one. This module uses no I/O, clock or randomness.
 //!
 //! ```text
 //! manifests ─┐
@@ -8,11 +9,13 @@
 //! ```
 //!
 //! Invariants:
-//! - Only nodes with a process in the plan are lowered: a node that is held keeps what it has. Its budget is closed, for it would not come back
-//!   as it should.
-//! - A pod template depends on what a node reads at its start, and on which groups the node seals in, by which pods are placed. Observing a
-//!   group, a renewed certificate or a changed peer leave it as it is, byte for byte.
-//! - Private keys are never read here; pods mount their Secret by name.
+//!
+//! - Objects are built only for nodes that have a process in the plan. A node that could not be planned keeps its
+//!   existing objects, but its PodDisruptionBudget forbids eviction, because its pod might not come back correctly.
+//! - A pod template depends on what the node reads at startup, and on the groups in which it is a sealer, which affect
+//!   scheduling. Joining a group as an observer, renewing a certificate or changing a peer leaves the template
+//!   identical.
+//! - Private keys are never read here. Pods mount their Secrets by name.
 
 mod accepted;
 mod agent;
@@ -60,14 +63,14 @@ use crate::cache::{BudgetExceeded, MemoryBudget, NamespaceObjects};
 use crate::child::Child;
 use node::NodeContext;
 
-/// The children of a namespace, in the order they are applied.
+/// Builds the desired Kubernetes objects of a namespace, in the order in which they are applied.
 ///
-/// Certificates are lowered as observed: lower *before* a round's certificates are issued or after they are observed again,
-/// so that no older one is written over a newer.
+/// Certificates are copied from the observation. After issuing a certificate, observe again before calling this
+/// function, or the old certificate would overwrite the new one.
 ///
 /// # Errors
 ///
-/// Fails as soon as the children exceed the budget, together with the `cached` objects.
+/// Fails as soon as the built objects and the `cached` ones together exceed the memory budget.
 pub fn lower(
     lowering: &LoweringContext<'_>,
     budget: MemoryBudget,
@@ -78,7 +81,7 @@ pub fn lower(
         .genesis
         .iter()
         .filter_map(|record| genesis::config_map(lowering, record));
-    // Also for a group that is held: its nodes run on.
+    // This includes groups that could not be planned, because their nodes keep running.
     let groups = group_names(lowering.manifests, lowering.settings, lowering.live).into_keys();
     let groups = groups
         .filter_map(|group| group_service::children(lowering, group))

@@ -1,4 +1,5 @@
-//! NetworkPolicy of a node: p2p open to all, because TLS decides there; everything else by label.
+//! Builds a node's NetworkPolicy. The peer-to-peer port is open to everyone, because TLS authenticates peers. The other
+//! ports are open only to labelled clients and to the operator.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +17,8 @@ use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, label};
 use crate::settings::Settings;
 
-/// The node's NetworkPolicy. It covers both the current ports and those after the next restart, by number, which every network plugin
-/// supports.
+/// Builds a node's NetworkPolicy. It covers both the current ports and those after the next restart. Ports are given by
+/// number, which every network plugin supports.
 pub(super) fn policy(node: &NodeContext<'_>) -> Child {
     let wanted = node.process.ports;
     let running = node.lowering.live.ports.get(&node.process.node).copied();
@@ -63,7 +64,7 @@ pub(super) fn policy(node: &NodeContext<'_>) -> Child {
     )
 }
 
-/// Pods of the same namespace that are labelled as clients.
+/// Returns a NetworkPolicy peer that matches the pods of the same namespace that are labelled as clients.
 pub(super) fn clients() -> NetworkPolicyPeer {
     NetworkPolicyPeer {
         pod_selector: Some(matching(one(label::CLIENT, "true"))),
@@ -71,7 +72,8 @@ pub(super) fn clients() -> NetworkPolicyPeer {
     }
 }
 
-/// Pods of other namespaces that are labelled as clients.
+/// Returns a NetworkPolicy peer that matches the pods in `namespaces` that are labelled as clients, or `None` if
+/// `namespaces` is empty.
 pub(super) fn clients_in(namespaces: &[String]) -> Option<NetworkPolicyPeer> {
     (!namespaces.is_empty()).then(|| NetworkPolicyPeer {
         namespace_selector: Some(named(namespaces.to_vec())),
@@ -79,7 +81,8 @@ pub(super) fn clients_in(namespaces: &[String]) -> Option<NetworkPolicyPeer> {
     })
 }
 
-/// The pods of operators. Any pod can carry their label, but only the API server sets the label that names a namespace.
+/// Returns a NetworkPolicy peer that matches the operator's pods. It also selects the operator's namespace: any pod can
+/// carry the operator's label, but only the API server sets the label with a namespace's name.
 pub(super) fn operators(settings: &Settings) -> NetworkPolicyPeer {
     NetworkPolicyPeer {
         namespace_selector: Some(named(vec![settings.operator_namespace.clone()])),
@@ -88,7 +91,7 @@ pub(super) fn operators(settings: &Settings) -> NetworkPolicyPeer {
     }
 }
 
-/// The namespace of the operator that the NetworkPolicy of a node admits.
+/// Returns the namespace from which a node's NetworkPolicy admits the operator.
 pub(crate) fn admitted_operator(policy: &Value) -> Option<String> {
     let name = policy.pointer("/spec/ingress/1/from/1/namespaceSelector/matchExpressions/0/values/0");
     Some(name?.as_str()?.to_owned())

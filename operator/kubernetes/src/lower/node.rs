@@ -1,4 +1,4 @@
-//! One node: everything its children are rendered from.
+//! The input for building the Kubernetes objects of one node.
 
 use std::collections::BTreeMap;
 
@@ -13,25 +13,25 @@ use super::context::LoweringContext;
 use crate::child::{ChildBuilder, Retention};
 use crate::names::MountedIdentity;
 
-/// A node that has a process in the plan.
+/// Everything that is needed to build the Kubernetes objects of one planned node.
 #[derive(Debug)]
 pub(super) struct NodeContext<'a> {
-    /// Everything else.
+    /// The input that is shared by the whole namespace.
     pub lowering: &'a LoweringContext<'a>,
-    /// The metadata shared by the node's children.
+    /// The builder that gives the node's objects their common metadata.
     pub builder: ChildBuilder<'a>,
     pub spec: &'a NodeSpec,
     pub process: &'a Process,
-    /// Its public files by path.
+    /// The contents of the node's public files, by path.
     pub texts: Texts<'a>,
-    /// Its certificates and keys.
+    /// The certificates and keys that the node's pod mounts.
     pub mounted: Vec<MountedIdentity>,
 }
 
-/// Public files of one node by their path below the folder of its configuration.
+/// The contents of one node's public files, by path relative to its configuration folder.
 pub(super) type Texts<'a> = BTreeMap<&'a str, &'a str>;
 
-/// The public files of every node.
+/// Groups the plan's text files by node. Private keys are not included.
 pub(super) fn texts(files: &[File]) -> BTreeMap<&NodeName, Texts<'_>> {
     let mut texts: BTreeMap<&NodeName, Texts<'_>> = BTreeMap::new();
     for file in files {
@@ -43,7 +43,7 @@ pub(super) fn texts(files: &[File]) -> BTreeMap<&NodeName, Texts<'_>> {
 }
 
 impl<'a> NodeContext<'a> {
-    /// The parts of a node; none when its manifest has gone since the plan was made.
+    /// Gathers the input for the node that runs `process`. Returns `None` if its manifest no longer exists.
     pub(super) fn find(lowering: &'a LoweringContext<'a>, process: &'a Process, texts: Texts<'a>) -> Option<Self> {
         Some(Self {
             texts,
@@ -59,13 +59,13 @@ impl<'a> NodeContext<'a> {
         self.lowering.desired.stores.get(&self.process.node)
     }
 
-    /// The size that the manifest asks for.
+    /// Returns the disk size that the node's manifest requests, or the default of `10Gi`.
     pub(super) fn disk_size(&self) -> &'a str {
         let storage = self.spec.storage.as_ref();
         storage.and_then(|storage| storage.size.as_deref()).unwrap_or("10Gi")
     }
 
-    /// Whether the node's data is deleted with its manifest.
+    /// Returns the retention of the node's data volume, which follows `spec.deletionPolicy`.
     pub(super) fn data_retention(&self) -> Retention {
         match self.spec.deletion_policy.unwrap_or_default() {
             DeletionPolicy::Retain => Retention::Protected,
@@ -74,12 +74,12 @@ impl<'a> NodeContext<'a> {
     }
 }
 
-/// A typed value as JSON. The types are Kubernetes' own, whose keys are all texts: writing them has no failure.
+/// Converts a Kubernetes API type to JSON. This cannot fail, because all map keys of these types are strings.
 pub(super) fn json(value: &impl Serialize) -> Value {
     serde_json::to_value(value).unwrap_or_default()
 }
 
-/// `{"spec": …}`.
+/// Wraps a value as `{"spec": …}`, to form the content of a Kubernetes object.
 pub(super) fn spec(spec: &impl Serialize) -> Map<String, Value> {
     Map::from_iter([("spec".to_owned(), json(spec))])
 }

@@ -1,4 +1,5 @@
-//! The pod of a node: passes Pod Security `restricted`, and says nothing that changes while the node need not restart.
+//! Builds the pod spec of a node. It meets the Pod Security Standard `restricted`. Settings that a running node can
+//! reload are kept out of it, so that changing them needs no new pod.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -23,30 +24,32 @@ use crate::names::{self, MountedIdentity, label};
 
 /// The names of a pod's ports.
 pub(super) mod port {
-    /// Node to node.
+    /// The name of the port for connections between nodes.
     pub(in crate::lower) const P2P: &str = "p2p";
-    /// FISCO's channel protocol.
+    /// The name of the port for the channel protocol, which FISCO's SDKs use.
     pub(in crate::lower) const CHANNEL: &str = "channel";
-    /// JSON-RPC.
+    /// The name of the JSON-RPC port.
     pub(in crate::lower) const RPC: &str = "rpc";
-    /// Metrics and health.
+    /// The name of the port for metrics and health probes.
     pub(in crate::lower) const METRICS: &str = "metrics";
 }
 
-/// The node's own files; `althing_operator::plan::Folders::in_container` knows them too.
+/// The mount path of the node's configuration, certificates and keys. It must match
+/// `althing_operator::plan::Folders::in_container`.
 const CONFIG_FOLDER: &str = "/etc/althing";
-/// The volume.
+/// The mount path of the node's data volume.
 const DATA_FOLDER: &str = "/var/lib/althing";
-/// Time for the last block to be committed and the databases to be closed.
+/// The pod's termination grace period, in which the node commits its last block and closes its databases.
 const GRACE_SECONDS: i64 = 60;
 
-/// The labels of machines by which pods are spread.
+/// The topology key that spreads pods across machines.
 const HOSTNAME: &str = "kubernetes.io/hostname";
 const ZONE: &str = "topology.kubernetes.io/zone";
-/// Each group by which a pod is spread costs the scheduler a pass over all pods.
+/// The maximum number of groups for which a pod gets anti-affinity rules. Each group costs the scheduler a pass over
+/// all pods.
 const SPREAD_GROUPS_MAX: usize = 16;
 
-/// The name of the container that is the node; others may add more.
+/// The name of the container that runs the node. The pod may also have injected sidecars.
 pub const CONTAINER: &str = "node";
 const CONFIG_VOLUME: &str = "config";
 /// The name of the volume with the node's ledgers.
@@ -56,7 +59,7 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
     let template = &node.builder.template;
     PodSpec {
         node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
-        // The manifest's types are Kubernetes' own with bounds.
+        // The manifest's types have the same JSON form as Kubernetes' own, and only add size limits.
         tolerations: store::tolerations(node.store(), serde_json::from_value(json(&template.tolerations)).ok()),
         image_pull_secrets: serde_json::from_value(json(&template.image_pull_secrets)).ok(),
         priority_class_name: template.priority_class_name.clone(),
@@ -85,7 +88,8 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
     }
 }
 
-/// Whether a port of the node takes rights that its user does not have. Some runtimes refuse the setting that lifts that.
+/// Returns whether the node listens on a privileged port (below 1024). The sysctl that allows this is set only then,
+/// because some container runtimes reject it.
 fn has_low_port(node: &NodeContext<'_>) -> bool {
     let ports = node.process.ports;
     [ports.p2p, ports.channel, ports.rpc, ports.metrics]
@@ -93,8 +97,8 @@ fn has_low_port(node: &NodeContext<'_>) -> bool {
         .any(|port| *port < 1024)
 }
 
-/// Labels for the groups in which manifests make the node a sealer. They count when a pod is placed; a change of them restarts no pod,
-/// so a running pod keeps those that it was made with.
+/// Returns a pod label for each group in which the manifests make the node a sealer, up to `SPREAD_GROUPS_MAX`.
+/// Anti-affinity rules select by these labels. A change restarts no pod, so a running pod keeps its original labels.
 pub(super) fn sealer_labels(node: &NodeContext<'_>) -> BTreeMap<String, String> {
     let name = node.process.node.as_str();
     let groups = node.lowering.manifests.groups.iter();
@@ -111,8 +115,11 @@ pub(super) fn sealer_labels(node: &NodeContext<'_>) -> BTreeMap<String, String> 
         .collect()
 }
 
-/// The label of a sealer that demands to stand apart. The scheduler also holds a new pod to the demands of those that run, so a demand
-/// selects only pods that make the same one: else a pod whose demand was relaxed would wait for the restart of all others.
+/// Returns the label, as key and value, of a pod whose template requires sealers to run on separate machines or in
+/// separate zones. Returns `None` if separation is only preferred.
+///
+/// A required anti-affinity rule selects only pods with the same label. The scheduler also applies the rules of running
+/// pods to a new pod, so a pod whose requirement was relaxed would otherwise wait until all others had restarted.
 pub(super) fn apart_label(apart: Option<Apart>) -> Option<(String, String)> {
     let value = match apart? {
         Apart::Preferred => return None,
@@ -122,8 +129,9 @@ pub(super) fn apart_label(apart: Option<Apart>) -> Option<(String, String)> {
     Some((label::APART.to_owned(), value.to_owned()))
 }
 
-/// Sealers of one group prefer different machines and, less, different zones: one machine lost should be one sealer lost. The other nodes
-/// of the consortium matter where that leaves a choice. `apart` turns one of the preferences into a demand.
+/// Builds the affinity rules that spread a group's sealers across machines and, with less weight, across zones, so that
+/// losing one machine loses only one sealer. The consortium's other nodes are spread with a lower weight still. `apart`
+/// turns the preference for separate machines or zones into a requirement.
 fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>, apart: Option<Apart>) -> Affinity {
     let term = |weight, topology: &str, more: &[(&String, &String)]| {
         let mut labels = BTreeMap::from([
@@ -166,7 +174,8 @@ fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>, apa
     }
 }
 
-/// The scheduler counts a machine without a zone as apart from all others, and would put every sealer on it.
+/// Builds a node affinity that requires a machine with a zone label. Zone anti-affinity does not apply to a machine
+/// without that label, so the scheduler could put every sealer on it.
 fn in_a_zone() -> NodeAffinity {
     let has_zone = NodeSelectorRequirement {
         key: ZONE.to_owned(),
@@ -204,7 +213,8 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
         image: Some(image.to_owned()),
         image_pull_policy: Some("IfNotPresent".to_owned()),
         args: Some(vec!["-c".to_owned(), format!("{CONFIG_FOLDER}/config.ini")]),
-        // The mounted config.ini is that of the next pod already; a container that is restarted in place keeps the ports of this one.
+        // Pin the ports. The mounted config.ini may already have those of the next pod, but a container that restarts
+        // within this pod must keep the current ones.
         env: Some(vec![EnvVar {
             name: PORTS_VARIABLE.to_owned(),
             value: Some(ports.to_string()),
@@ -221,9 +231,10 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
             node.disk_size(),
             node.spec.resources.clone().unwrap_or_else(default_resources),
         )),
-        // Opening a large ledger after a crash takes a while: five minutes until the node must answer.
+        // Allow five minutes for startup, because opening a large ledger after a crash takes a while.
         startup_probe: Some(probe("/livez", 1, 300)),
-        // A node that is slow is not dead, and a restart costs its group a vote: a minute of silence.
+        // Restart only after a minute without a response: the node may just be slow, and a restart costs its group a
+        // vote.
         liveness_probe: Some(probe("/livez", 10, 6)),
         // Probe often, because the group's lease is held until the node is ready. Ten seconds of failures make it unready. One serving
         // group is enough, so that an outage in another group does not cut off this group's clients.
@@ -239,7 +250,8 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
     }
 }
 
-/// The part of Pod Security `restricted` that each container has to state.
+/// Returns the container security context that the Pod Security Standard `restricted` requires, with a read-only root
+/// file system.
 pub(super) fn restricted() -> SecurityContext {
     SecurityContext {
         allow_privilege_escalation: Some(false),
@@ -266,7 +278,8 @@ pub(super) fn probe(path: &str, period: i32, failures: i32) -> Probe {
     }
 }
 
-/// Resources for a node whose manifest sets none: enough for a small ledger, with a limit.
+/// Returns the CPU and memory requests and limits for a node whose manifest sets none. They are enough for a small
+/// ledger.
 pub fn default_resources() -> ResourceRequirements {
     let quantities = |cpu: &str, memory: &str| {
         Some(BTreeMap::from([
@@ -281,8 +294,8 @@ pub fn default_resources() -> ResourceRequirements {
     }
 }
 
-/// How a certificate Secret's files are called in the folder; none where they are called as in the Secret, so that pods stay as they
-/// are.
+/// Maps the entries of a certificate Secret to their file names in the pod. Returns `None` if the names are the same,
+/// which leaves the pod template unchanged.
 fn renamed(mounted: &MountedIdentity) -> Option<Vec<KeyToPath>> {
     let item = |(key, path): (&str, &str)| KeyToPath {
         key: key.to_owned(),
@@ -293,7 +306,8 @@ fn renamed(mounted: &MountedIdentity) -> Option<Vec<KeyToPath>> {
     is_renamed.then(|| mounted.public().map(item).collect())
 }
 
-/// The Secrets with a certificate and with its key; of the latter exactly the key, and the passphrase that a node's own key may have.
+/// Returns the volume sources that mount an identity's certificate Secret and key Secret. From the latter they take
+/// only the key and, for the node's own identity, an optional passphrase, with the file permissions `mode`.
 fn secrets(mounted: &MountedIdentity, mode: i32) -> Vec<VolumeProjection> {
     let secret = |secret: String, items: Option<Vec<KeyToPath>>, optional| VolumeProjection {
         secret: Some(SecretProjection {
@@ -322,7 +336,8 @@ fn secrets(mounted: &MountedIdentity, mode: i32) -> Vec<VolumeProjection> {
     all
 }
 
-/// One folder of everything the node reads, and its volume. The ConfigMap is taken whole, so that a file more is no other pod.
+/// Builds the two volumes of a node's pod: a projected volume with all configuration and Secrets, and the data volume.
+/// The ConfigMap is mounted as a whole, so that adding a file does not change the pod template.
 fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     let name = &node.process.node;
     let mode = security::file_mode(node.lowering.settings);

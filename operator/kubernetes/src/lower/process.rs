@@ -1,31 +1,35 @@
-//! A pod's process settings, stored on the pod so that they can be read back.
+//! Records a node's startup settings in an annotation on its pod. The operator reads them back to decide whether the
+//! node needs a restart.
 
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use althing_operator::plan::{Container, Ports, Process, ProcessGroup};
 use althing_types::{B256, NodeId};
 use serde::{Deserialize, Serialize};
 
-/// A [`Process`] without its groups. A running node loads those from its files, so they must not change the pod template.
+/// The startup settings of a node, as recorded in an annotation on its pod.
+///
+/// This is a [`Process`] without its groups. A running node loads those from its files, so they must not change the pod
+/// template.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodProcess {
     pub namespace: Namespace,
-    /// Its name.
+    /// The name of the Node manifest.
     pub node: NodeName,
     pub agency: AgencyName,
-    /// Its identity.
+    /// The node's public key, which identifies it to its peers.
     pub node_id: NodeId,
-    /// Where it listens.
+    /// The ports on which the node listens.
     pub ports: Ports,
-    /// Its container, as its manifest specifies it.
+    /// The container settings, such as image and resources, that were requested for the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<Container>,
-    /// Digest of what it reads only at its start.
+    /// A digest of the configuration that the node reads only at startup. A change requires a restart.
     pub restart_digest: B256,
 }
 
 impl PodProcess {
-    /// The settings to record on a pod of this process.
+    /// Returns the settings to record on a pod that runs `process`.
     pub fn of(process: &Process) -> Self {
         Self {
             namespace: process.namespace.clone(),
@@ -38,18 +42,22 @@ impl PodProcess {
         }
     }
 
-    /// Reads the annotation of a pod.
+    /// Parses the value of a pod's `althing.dev/process` annotation.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text is not the JSON form of these settings.
     pub fn read(annotation: &str) -> Result<Self, serde_json::Error> {
         serde_json::from_str(annotation)
     }
 
-    /// The text of the annotation: the same for equal values.
+    /// Serialises the settings as JSON for the pod's annotation. Equal settings give the same text.
     pub fn to_annotation(&self) -> String {
-        // Every field is a name, a number or a text: writing them has no failure.
+        // Serialisation cannot fail, because every field consists of strings and numbers.
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// The process, with the groups the node says it runs.
+    /// Converts the recorded settings back to a `Process`, adding the groups that the node currently runs.
     pub fn with_groups(self, groups: Vec<ProcessGroup>) -> Process {
         Process {
             namespace: self.namespace,

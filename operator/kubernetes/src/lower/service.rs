@@ -1,4 +1,4 @@
-//! Services of a node: one for other nodes, one for clients, and one for other clusters where its manifest asks for it.
+//! Builds the Services of a node: one for its peers, one for clients, and optionally one for peers in other clusters.
 
 use althing_crds::v1alpha1::ServiceType;
 use althing_operator::name::NodeName;
@@ -13,7 +13,8 @@ use crate::names;
 
 const CLUSTER_IP: &str = "ClusterIP";
 
-/// The headless Service other nodes dial. It names the pod before it is ready: a node becomes ready by being dialled.
+/// Builds the headless Service that peers connect to. It publishes the pod's address before the pod is ready, because a
+/// node needs peers to become ready.
 pub(super) fn p2p(node: &NodeContext<'_>) -> Child {
     let service = ServiceSpec {
         cluster_ip: Some("None".to_owned()),
@@ -24,7 +25,8 @@ pub(super) fn p2p(node: &NodeContext<'_>) -> Child {
     child(node, names::p2p_service(&node.process.node), &service)
 }
 
-/// The Service of clients: it leads to the node while that serves at least one group.
+/// Builds the Service for a node's RPC, channel and metrics ports. It routes traffic while the node serves at least one
+/// group.
 pub(super) fn clients(node: &NodeContext<'_>) -> Child {
     let ports = node.process.ports;
     let service = ServiceSpec {
@@ -38,10 +40,11 @@ pub(super) fn clients(node: &NodeContext<'_>) -> Child {
     child(node, names::node(&node.process.node), &service)
 }
 
-/// The Service through which other clusters dial the node, where its manifest asks for one.
+/// Builds the Service through which peers in other clusters reach the node, or returns `None` if the manifest requests
+/// none.
 ///
-/// A load balancer keeps the addresses of peers (`Local`), by which the node shares its handshakes. A node port cannot: it is dialled at a
-/// fixed machine, and the pod may be on any.
+/// A load balancer uses the traffic policy `Local` to preserve the peers' IP addresses, by which the node limits
+/// handshakes. A node port cannot use it, because peers connect to a fixed machine and the pod may run on any.
 pub(super) fn external(node: &NodeContext<'_>) -> Option<Child> {
     let (kind, traffic) = match node.spec.p2p.as_ref()?.service? {
         ServiceType::ClusterIP => return None,
@@ -58,7 +61,8 @@ pub(super) fn external(node: &NodeContext<'_>) -> Option<Child> {
 }
 
 impl LoweringContext<'_> {
-    /// A note and no refusal, because a firewall may forward the advertised port.
+    /// Returns a status note if the node advertises a port other than the `nodePort` of its external Service. This is
+    /// not an error, because a firewall may forward the advertised port.
     pub fn node_port_difference(&self, node: &NodeName) -> Option<String> {
         let p2p = self.manifests.nodes.get(node)?.spec.p2p.as_ref()?;
         let advertised = p2p.advertise.as_ref()?;
@@ -82,12 +86,14 @@ fn common(node: &NodeContext<'_>, kind: &str) -> ServiceSpec {
     }
 }
 
-/// Every family that the cluster has. Some clouds make no load balancer for two, so there an administrator chooses.
+/// Returns the `ipFamilyPolicy` for a Service of type `kind`, which is `PreferDualStack`. For a load balancer it
+/// returns `None` and leaves the choice to an administrator, because some clouds offer no dual-stack load balancers.
 pub(super) fn families(kind: &str) -> Option<String> {
     (kind != "LoadBalancer").then(|| "PreferDualStack".to_owned())
 }
 
-/// The pod's port is found by its name: a pod that still waits for its restart listens where its own template says.
+/// Builds a Service port that targets the pod's port by name. It therefore keeps working for a pod that still listens
+/// on an old port number while it waits for its restart.
 pub(super) fn service_port(name: &str, number: u16) -> ServicePort {
     ServicePort {
         name: Some(name.to_owned()),

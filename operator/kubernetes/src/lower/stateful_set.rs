@@ -1,4 +1,5 @@
-//! StatefulSet of a node: one pod, replaced only when the plan deletes it; none while the node is suspended.
+//! Builds a node's StatefulSet. It has one pod, or none while the node is suspended. Its update strategy is `OnDelete`,
+//! so the operator decides when the pod is replaced.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,11 @@ use super::{PodProcess, pod};
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
-/// Old templates kept for a person to compare with.
+/// The number of old pod templates that a StatefulSet keeps, for users to compare with.
 const REVISIONS: i32 = 3;
 
-/// The StatefulSet. Its volume is a claim of its own and not a template of it, so that it can grow.
+/// Builds a node's StatefulSet. The data volume is a separate PersistentVolumeClaim instead of a volume claim template,
+/// so that it can be expanded.
 pub(super) fn stateful_set(node: &NodeContext<'_>) -> Child {
     let name = &node.process.node;
     let container = node.process.container.as_ref();
@@ -57,7 +59,8 @@ pub(super) fn stateful_set(node: &NodeContext<'_>) -> Child {
         template,
         ..StatefulSetSpec::default()
     };
-    // The ConfigMap has this note too, and either may be deleted. It is empty while the template has that image, which saves a write for each new node.
+    // Record the last working image here and on the ConfigMap, since either may be deleted. The annotation is empty
+    // while the template has that image, which saves a write for each new node.
     let proven_image = node.lowering.live.images.get(name).filter(|it| *it != image);
     let note = BTreeMap::from([(annotation::IMAGE.to_owned(), proven_image.cloned().unwrap_or_default())]);
     node.builder.annotated(

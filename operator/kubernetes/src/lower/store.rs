@@ -1,22 +1,25 @@
-//! The parts of a pod whose node has a store.
+//! Builds the parts of a pod that are specific to a node with an external database.
 //!
-//! Disk and tolerations follow the phase, and are not among the pod's [`PodProcess`](super::PodProcess): a node that has moved in runs on,
-//! and only its next pod leaves the volume behind.
+//! The disk and the tolerations depend on the phase of the migration to the database. They are not part of
+//! [`PodProcess`](super::PodProcess), so they cause no restart: a node that has migrated keeps running, and only its
+//! next pod does without the persistent volume.
 
 use althing_crds::v1alpha1::StorePhase;
 use althing_operator::plan::DesiredStore;
 use k8s_openapi::api::core::v1::{EmptyDirVolumeSource, ResourceRequirements, Toleration};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
-/// The taints of a machine that has failed.
+/// The taints that Kubernetes puts on a machine that has failed.
 const FAILED: [&str; 2] = ["node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready"];
-/// How long a pod stays on such a machine. Kubernetes' five minutes suit a pod that could not start anywhere else.
+/// How long the pod of a node with an external database stays on a failed machine before it fails over. Kubernetes'
+/// default of five minutes suits pods that could not start elsewhere.
 const FAILED_SECONDS: i64 = 20;
-/// Names the `emptyDir` volumes that do not keep the cluster autoscaler from emptying a machine.
+/// The annotation that lists the `emptyDir` volumes which must not keep the Cluster Autoscaler from evicting a pod.
 pub(super) const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
 
-/// The disk of a node that needs no volume.
+/// Returns an `emptyDir` of the given size for a node whose ledgers are in an external database. Returns `None` if the
+/// node needs a persistent volume.
 pub(super) fn disposable_disk(store: Option<&DesiredStore>, size: &str) -> Option<EmptyDirVolumeSource> {
     is_stored(store).then(|| EmptyDirVolumeSource {
         size_limit: Some(Quantity(size.to_owned())),
@@ -24,7 +27,8 @@ pub(super) fn disposable_disk(store: Option<&DesiredStore>, size: &str) -> Optio
     })
 }
 
-/// Requests room for that disk, which the scheduler does not count by itself. A manifest's own request or limit holds.
+/// Adds a request for `size` of ephemeral storage to `given` if the node's data volume is an `emptyDir`, which the
+/// scheduler does not count by itself. A request or limit in the manifest takes precedence.
 pub(super) fn resources(
     store: Option<&DesiredStore>,
     size: &str,
@@ -46,7 +50,8 @@ fn is_stored(store: Option<&DesiredStore>) -> bool {
     store.is_some_and(|store| store.phase == StorePhase::Stored)
 }
 
-/// Lets such a node leave a failed machine soon, unless its manifest says how long it stays.
+/// Adds tolerations to `given` that make a node with an external database leave a failed machine after
+/// `FAILED_SECONDS`. The manifest's own tolerations for the same taints take precedence.
 pub(super) fn tolerations(store: Option<&DesiredStore>, given: Option<Vec<Toleration>>) -> Option<Vec<Toleration>> {
     if !is_stored(store) {
         return given;

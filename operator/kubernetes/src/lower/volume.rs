@@ -1,4 +1,5 @@
-//! PersistentVolumeClaim of a node: an object of its own, so that it can grow and outlive everything else.
+//! Builds a node's PersistentVolumeClaim. It is separate from the StatefulSet, so that it can be expanded and can
+//! outlive the node's other objects.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -14,9 +15,11 @@ use super::node::{NodeContext, spec};
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
-/// The claim. One pod at a time may mount it, which is the last guard against an identity that runs twice.
+/// Builds a node's PersistentVolumeClaim. Only one pod at a time may mount it, which is the last safeguard against
+/// running the same node twice.
 ///
-/// A node on a store gets none. One that it had before stays, until a person deletes it.
+/// Returns `None` for a node whose ledgers are in an external database, unless it still has a claim from before. That
+/// claim is kept until a user deletes it.
 pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
     let storage = node.spec.storage.as_ref();
     let live = node.lowering.live.volumes.get(&node.process.node);
@@ -42,7 +45,7 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
     }
     // A volume keeps its class, whatever the manifest says by now.
     let class = live.map_or(requested, |live| live.class.clone());
-    // The manifest's size is that of the local copy by now.
+    // With an external database, the manifest's size applies to the `emptyDir`, so the old claim keeps its size.
     let kept = live.filter(|_| is_stored).map(|live| live.request.clone());
     let size = kept.unwrap_or_else(|| size(node.disk_size(), live));
     let claim = PersistentVolumeClaimSpec {
@@ -63,8 +66,9 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
     ))
 }
 
-/// The size to ask for: the manifest's if it is more than the volume has, also where more was requested before and never came true. Else
-/// nothing is to be changed: no API server takes less than there is.
+/// Returns the size that a claim should request. This is the manifest's `requested` size if the volume is new or
+/// smaller than that, even if a larger expansion was requested earlier and never happened. Otherwise the current
+/// request is kept, because a volume cannot shrink.
 fn size(requested: &str, live: Option<&Volume>) -> String {
     let Some(live) = live else {
         return requested.to_owned();
@@ -82,7 +86,7 @@ fn size(requested: &str, live: Option<&Volume>) -> String {
 }
 
 impl LoweringContext<'_> {
-    /// In what a node's volume is not as its manifest says, in words.
+    /// Returns status notes that describe how the storage class and size of a node's volume differ from its manifest.
     pub fn volume_differences(&self, node: &NodeName) -> Vec<String> {
         let (Some(object), Some(live)) = (self.manifests.nodes.get(node), self.live.volumes.get(node)) else {
             return vec![];

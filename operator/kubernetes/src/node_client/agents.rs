@@ -1,4 +1,4 @@
-//! Asks the agents of bridges for their status. It is public, so this is plain HTTP.
+//! Fetches the status of bridge agents. The status is public, so the requests use plain HTTP.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -16,20 +16,23 @@ use super::client::{RequestError, parse};
 use crate::json;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// It bounds the memory of one namespace's answers, of which only a few KiB each are kept.
+/// The maximum number of concurrent requests to the agents of one namespace. It limits the memory for responses in
+/// flight; only a few KiB of each are kept afterwards.
 const CONCURRENCY: usize = 4;
 
-/// The last answers of a namespace's agents.
+/// The latest status response of each bridge agent in a namespace.
 pub type AgentAnswers = BTreeMap<AgentName, AgentAnswer>;
 
+/// The latest status that a bridge agent has reported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentAnswer {
     pub report: AgentReport,
-    /// Whether the agent has missed the last question.
+    /// Whether the agent missed the last poll, so that the report is from the poll before.
     is_stale: bool,
 }
 
-/// An agent keeps its answer of `before` over one missed question, so that a lost packet changes no condition.
+/// Fetches the status of each bridge agent from its IP address. An agent that misses one poll keeps its report from
+/// `before`, so that a lost packet changes no condition. After a second miss it is omitted.
 pub async fn ask_agents(agents: BTreeMap<AgentName, IpAddr>, before: &AgentAnswers) -> AgentAnswers {
     let requests = agents.into_iter().map(|(agent, ip)| async move {
         let answer = tokio::time::timeout(TIMEOUT, ask(SocketAddr::new(ip, PORT))).await;

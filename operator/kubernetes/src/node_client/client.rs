@@ -1,4 +1,5 @@
-//! Requests to one node, each on its own TLS connection with the agency's admin certificate.
+//! Sends JSON-RPC requests to a node. Each request opens its own TLS connection, and authenticates with the admin
+//! certificate of the node's agency.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -32,24 +33,25 @@ use crate::apply::{WriteError, Writer};
 use crate::secrets::PublicFiles;
 use crate::{json, names};
 
-/// How long a node may take to answer.
+/// The timeout of one request to a node, including the connection setup.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// The PEM of an agency's chain and roots together. They stay cached after their Secrets have left the budget.
+/// The maximum combined PEM size of an agency's admin certificate chain and trusted roots. They need their own limit,
+/// because they can stay cached after the memory budget has stopped counting their Secrets.
 const CERTIFICATES_BYTES_MAX: usize = 128 << 10;
 
-/// A request to a node that was not sent or has failed.
+/// The reason why a request to a node or bridge agent could not be sent or has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
     /// The agency has no usable admin certificate yet.
     #[error("agency {agency} has no usable admin certificate: {why}")]
     NoCertificate { agency: AgencyName, why: String },
-    /// The Secret with its key cannot be read.
+    /// The Secret with the private key could not be read from the API server.
     #[error(transparent)]
     Key(#[from] WriteError),
-    /// No connection, no TLS, no HTTP.
+    /// The TCP connection or the TLS handshake failed.
     #[error("{0}")]
     Transport(#[from] std::io::Error),
-    /// The connection broke.
+    /// The HTTP exchange failed, for example because the connection broke.
     #[error("{0}")]
     Http(#[source] http::Error),
     /// The certificates or the key cannot be used for TLS.
@@ -59,10 +61,10 @@ pub enum RequestError {
     TimedOut,
     #[error("the answer would take more than {} KiB of memory", limit >> 10)]
     TooLarge { limit: usize },
-    /// The node refused, or answered something else.
+    /// The node returned an error or a malformed response, or the request could not be prepared.
     #[error("the node answered: {0}")]
     Answer(String),
-    /// It answered something else about a chain.
+    /// The node returned an error or an unexpected result for a governance query or a transaction.
     #[error(transparent)]
     Chain(#[from] ResponseError),
 }
@@ -91,7 +93,7 @@ pub enum CredentialsError {
     Tls(#[from] rustls::Error),
 }
 
-/// The credentials of all agencies of all namespaces.
+/// Caches the TLS client configuration for requests to nodes, by namespace and agency.
 #[derive(Debug, Default)]
 pub struct TlsConfigCache {
     cached: Mutex<HashMap<(String, AgencyName), CachedTlsConfig>>,
@@ -101,21 +103,23 @@ pub struct TlsConfigCache {
 
 #[derive(Clone, Debug)]
 struct CachedTlsConfig {
-    /// The digests of the certificate and the trust: the texts may be large.
+    /// The digests of the certificate chain and the trusted roots from which the configuration was built. They detect
+    /// changes without keeping the texts, which may be large.
     input_digests: [B256; 2],
     tls: Arc<ClientConfig>,
 }
 
-/// Where to find a node.
+/// The address of a node's RPC listener, with the size limit for its responses.
 #[derive(Clone, Debug)]
 pub struct RpcAddress {
-    /// A name in its certificate.
+    /// The DNS name that the node's certificate must contain.
     pub host: String,
-    /// The address of its pod.
+    /// The IP address of the node's pod.
     pub ip: IpAddr,
-    /// Its RPC port.
+    /// The node's JSON-RPC port.
     pub port: u16,
-    /// The bytes of memory that an answer may take: a tenant can answer in the place of its nodes.
+    /// The maximum memory, in bytes, that a response may take. Responses are untrusted, because a tenant can
+    /// impersonate its own nodes.
     pub response_bytes_max: usize,
 }
 
@@ -125,7 +129,12 @@ struct StatusResponse {
     error: Option<Value>,
 }
 
-/// Calls `althing_status`.
+/// Fetches a node's status with `althing_status`. `groups` is used to estimate the memory that the report will take
+/// during planning.
+///
+/// # Errors
+///
+/// Fails if the request fails or times out, or if the response is an error, malformed or too large.
 pub async fn fetch_report(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -140,7 +149,11 @@ pub async fn fetch_report(
     }
 }
 
-/// Reads the governance state of a group.
+/// Fetches the governance state of a group from a node.
+///
+/// # Errors
+///
+/// Fails if the request fails or times out, or if the response is an error, malformed or too large.
 pub async fn fetch_chain(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -150,7 +163,11 @@ pub async fn fetch_chain(
     limits::check(view.governance.memory_bytes(), address.response_bytes_max).map(|()| view)
 }
 
-/// Reads the removals in a node's blocks.
+/// Fetches the votes that removed nodes from `group`, from a node's blocks up to `height`.
+///
+/// # Errors
+///
+/// Fails if the request fails or times out, or if the response is an error, malformed or too large.
 pub async fn fetch_removals(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -161,7 +178,12 @@ pub async fn fetch_removals(
     Ok(rpc::parse_removals(&answer)?)
 }
 
-/// Sends a request of [`althing_operator::bundle_gossip::Exchange`].
+/// Exchanges bundles of agencies' public facts with a node. `request` comes from
+/// [`althing_operator::bundle_gossip::Exchange`].
+///
+/// # Errors
+///
+/// Fails if the request fails or times out, or if the response is malformed or too large.
 pub async fn exchange_bundles(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -170,7 +192,11 @@ pub async fn exchange_bundles(
     post(tls, address, "/", request).await
 }
 
-/// Submits transactions to one node.
+/// Submits signed transactions for `group` to a node, without waiting for their inclusion in a block.
+///
+/// # Errors
+///
+/// Fails if the request fails or times out, or if the node rejects the submission.
 pub async fn send(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -220,16 +246,21 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8], limit: usize) -> Result<T,
     json::parse(text, limit).map_err(|error| RequestError::Answer(error.to_string()))
 }
 
-/// The credentials of an agency's administrators.
+/// The TLS client certificate and key with which an agency's administrators authenticate to its nodes.
 #[derive(Debug)]
 pub struct AdminCredentials {
-    /// Their certificate and what is above it, in PEM.
+    /// The admin certificate, followed by any intermediate certificates, in PEM.
     pub chain: String,
     pub key: PrivateKey,
 }
 
-/// Opens TLS over an existing stream, such as a port-forward, without a timeout. Without `admin` the client is anonymous. `trust`
-/// holds the roots in PEM, and `host` is a name in the listener's certificate.
+/// Performs a TLS handshake with a node over an existing stream, such as a port-forward, without a timeout. `trust`
+/// holds the root certificates in PEM, and `host` is a name in the node's certificate. Without `admin`, the client is
+/// anonymous.
+///
+/// # Errors
+///
+/// Fails if the credentials are unusable or the handshake fails.
 pub async fn tls_over<S>(
     stream: S,
     trust: &str,
@@ -247,7 +278,12 @@ where
 }
 
 impl TlsConfigCache {
-    /// The credentials of an agency: as long as its certificate and the trust stay, the same ones.
+    /// Returns the TLS configuration for requests to an agency's nodes. It is cached until the certificate in `admin`
+    /// (the files of the admin certificate Secret) or the roots in `trust` change.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a certificate or the admin key is missing, unreadable or unusable.
     pub async fn of(
         &self,
         writer: &Writer,
@@ -269,7 +305,8 @@ impl TlsConfigCache {
         if let Some(tls) = cached() {
             return Ok(tls);
         }
-        // A poll has 32 requests in flight, and each could read a Secret of 8 MB before the rate limit knows its size.
+        // Build one configuration at a time. A poll has 32 requests in flight, and each could read a Secret of 8 MB
+        // before the rate limiter knows its size.
         let _guard = self.lock_of(namespace).lock_owned().await;
         if let Some(tls) = cached() {
             return Ok(tls);
@@ -318,7 +355,7 @@ fn admin_config(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, Cre
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| CredentialsError::Key)?;
     let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<_, _>>()?;
     let mut config = tls::config(roots(trust)?, Some(ClientCertificate { chain, key }))?;
-    // The server chooses the size of its tickets, and no budget would cover them.
+    // The server chooses the size of its TLS session tickets, and no memory budget would cover them.
     config.resumption = Resumption::disabled();
     Ok(config)
 }

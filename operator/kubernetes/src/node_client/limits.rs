@@ -1,4 +1,5 @@
-//! Limits the memory that a response takes, while it is read and once it is planned with. A tenant can answer in the place of its nodes.
+//! Limits the memory that a node's response takes, including the copies that planning makes. Responses are untrusted,
+//! because a tenant can impersonate its own nodes.
 
 use std::collections::BTreeMap;
 
@@ -8,19 +9,21 @@ use althing_types::status::{GroupStatus, NodeStatus};
 use super::RequestError;
 use crate::events::truncate;
 
-/// The bytes that a plan holds for one sealer or peer.
+/// The estimated memory, in bytes, that a plan uses for each sealer or peer in a node's report.
 const MEMBER_BYTES: usize = 128;
-/// The bytes of an empty group in a report. The nodes of a B-tree can be half empty.
+/// The estimated memory, in bytes, of an empty group in a node's report. It is doubled because the nodes of a B-tree
+/// can be half empty.
 const GROUP_BYTES: usize = 2 * size_of::<(GroupId, GroupStatus)>();
 
-/// The number of Groups of a namespace that have each id.
+/// The number of Group manifests in a namespace that use each group ID.
 pub type GroupCounts = BTreeMap<GroupId, usize>;
 
 pub(super) fn check(bytes: usize, limit: usize) -> Result<(), RequestError> {
     (bytes <= limit).then_some(()).ok_or(RequestError::TooLarge { limit })
 }
 
-/// Truncates the texts, and counts a group's report once for each Group with its id: the plan has a copy for each.
+/// Truncates the strings in a node's report, and fails if the report would still take more than `limit` bytes during
+/// planning. A group's status counts once for each Group manifest with its ID, because the plan has a copy for each.
 pub(super) fn limit_report(
     mut report: NodeStatus,
     groups: &GroupCounts,

@@ -1,4 +1,5 @@
-//! The latest reports of the nodes.
+//! Caches the latest poll results of each namespace's nodes and bridge agents, and decides whether a new result
+//! requires a reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,37 +13,38 @@ use althing_types::{B256, Checkpoint};
 
 use super::agents::AgentAnswers;
 
-/// The responses of a namespace's nodes in one round.
+/// The result of polling all nodes of a namespace once.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PollResult {
     pub reports: BTreeMap<NodeName, NodeStatus>,
-    /// The state of each group's chain.
+    /// The governance state of each group, as read from its chain.
     pub chains: BTreeMap<GroupName, ChainView>,
-    /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
+    /// The votes that removed this namespace's nodes from each group. They are kept until the Group's status names the
+    /// voters.
     pub removals: BTreeMap<GroupName, Removals>,
-    /// The bundles that nodes hold and no ConfigMap does.
+    /// The gossiped bundles of public facts that nodes have received and that are not stored in a ConfigMap yet.
     pub received: althing_operator::bundle_gossip::Received,
-    /// The uid of the pod that answered last for each node, in this round or an earlier one.
+    /// The UID of the pod that last responded for each node, in this poll or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
-    /// Nodes that were polled and did not answer in this round.
+    /// The running nodes that did not respond to this poll.
     pub unanswered: BTreeSet<NodeName>,
-    /// Those of them that did not answer in the round before either.
+    /// The nodes that count as down, because they responded neither to this poll nor to the previous one.
     pub unresponsive: BTreeSet<NodeName>,
 }
 
 /// How often the nodes of a namespace are polled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PollRate {
-    /// A pod has just started, and its node is not known to be in sync.
+    /// Every 200 ms, because a pod has just started and its node is not yet known to be in sync.
     Starting,
-    /// A vote, a lease or a status waits for the next answer.
+    /// Every second, because a vote, a restart lease or a status depends on the next response.
     Waiting,
-    /// Nothing is under way.
+    /// Every five seconds, because nothing is in progress.
     #[default]
     Idle,
 }
 
-/// The newest answers, by namespace.
+/// The latest poll results of nodes and bridge agents, by namespace.
 #[derive(Debug, Default)]
 pub struct ReportCache {
     newest: Mutex<HashMap<String, Arc<PollResult>>>,
@@ -55,22 +57,23 @@ fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl ReportCache {
-    /// The answers of a namespace's nodes.
+    /// Returns the latest poll result of a namespace's nodes, which is empty if they have not been polled.
     pub fn of(&self, namespace: &str) -> Arc<PollResult> {
         locked(&self.newest).get(namespace).cloned().unwrap_or_default()
     }
 
-    /// The removals that the last round had for one group.
+    /// Returns the votes that removed nodes from `group`, if the latest poll result has them.
     pub fn removals(&self, namespace: &str, group: &GroupName) -> Option<Removals> {
         locked(&self.newest).get(namespace)?.removals.get(group).cloned()
     }
 
-    /// Whether a namespace's nodes were polled since the operator began.
+    /// Returns whether a poll result is stored for the namespace.
     pub fn was_polled(&self, namespace: &str) -> bool {
         locked(&self.newest).contains_key(namespace)
     }
 
-    /// Stores the result of one round. Returns whether it can change the plan.
+    /// Stores the result of a poll and computes its `unresponsive` set. Returns whether it differs from the previous
+    /// result in a way that can change the plan.
     pub fn set(&self, namespace: &str, mut poll: PollResult) -> bool {
         let mut newest = locked(&self.newest);
         poll.unresponsive = match newest.get(namespace) {
@@ -84,7 +87,8 @@ impl ReportCache {
         before.is_none_or(|before| !is_equivalent(&before, &poll))
     }
 
-    /// Counts a node as unresponsive after a single missed poll. A restart that is decided now cannot wait for the second.
+    /// Marks the nodes that missed the latest poll as unresponsive. That normally takes two missed polls, but a
+    /// decision to restart a node cannot wait for the second.
     pub fn mark_unresponsive(&self, namespace: &str) {
         if let Some(poll) = locked(&self.newest).get_mut(namespace) {
             let poll = Arc::make_mut(poll);
@@ -92,18 +96,18 @@ impl ReportCache {
         }
     }
 
-    /// The answers of a namespace's agents; none if they were not polled since the operator began.
+    /// Returns the latest responses of a namespace's bridge agents, or `None` if they have not been polled yet.
     pub fn agents(&self, namespace: &str) -> Option<Arc<AgentAnswers>> {
         locked(&self.agents).get(namespace).cloned()
     }
 
-    /// Stores them. Returns whether they have changed.
+    /// Stores the responses of a namespace's bridge agents. Returns whether they have changed.
     pub fn set_agents(&self, namespace: &str, answers: AgentAnswers) -> bool {
         let answers = Arc::new(answers);
         locked(&self.agents).insert(namespace.to_owned(), Arc::clone(&answers)) != Some(answers)
     }
 
-    /// Forgets a namespace.
+    /// Removes the poll results and the poll rate of a namespace.
     pub fn forget(&self, namespace: &str) {
         locked(&self.newest).remove(namespace);
         locked(&self.poll_rates).remove(namespace);
@@ -115,13 +119,14 @@ impl ReportCache {
         locked(&self.poll_rates).insert(namespace.to_owned(), poll_rate);
     }
 
-    /// How often a namespace's nodes are polled.
+    /// Returns how often a namespace's nodes are polled.
     pub fn poll_rate(&self, namespace: &str) -> PollRate {
         locked(&self.poll_rates).get(namespace).copied().unwrap_or_default()
     }
 }
 
-/// Ignores the fields that change with every block. Compares in place, because a tenant's responses can take 48 MiB.
+/// Returns whether two poll results are equal for the purpose of planning, ignoring the fields that change with every
+/// block. It avoids copying the whole results, which can take 48 MiB.
 fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
     let PollResult {
         reports,
@@ -151,7 +156,8 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         encryption,
     } = new;
     let stable = |group: &GroupStatus| GroupStatus {
-        // The first block is recorded, so that the group never starts without it.
+        // Only the change from height 0 matters: the first block is recorded, so that the group never starts without
+        // it.
         height: group.height.min(1),
         block_hash: None,
         peers: 0,

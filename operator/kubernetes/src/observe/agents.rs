@@ -1,4 +1,4 @@
-//! The pods of bridges' agents.
+//! Derives the state of bridge agents from their pods and their status responses.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -15,7 +15,8 @@ use crate::child::ChildKind;
 use crate::names;
 use crate::node_client::AgentAnswers;
 
-/// A key is in the status before its agent has a pod.
+/// Returns the bridge agents that belong to this namespace, from the statuses of its Bridges. None is missed, because a
+/// status records an agent's key before the agent gets a pod.
 fn own(objects: &NamespaceObjects) -> Vec<AgentName> {
     let mut own = vec![];
     for entry in objects.values() {
@@ -35,7 +36,7 @@ fn pod<'a>(objects: &'a NamespaceObjects, agent: &AgentName) -> Option<&'a Obser
     }
 }
 
-/// The agents that can be asked, with the addresses of their pods.
+/// Returns the running bridge agents with the IP addresses of their pods, up to `AGENTS_MAX`.
 pub(crate) fn running_agents(objects: &NamespaceObjects) -> BTreeMap<AgentName, IpAddr> {
     let running = own(objects).into_iter().filter_map(|agent| {
         let address = pod(objects, &agent).filter(|it| it.is_running)?.address?;
@@ -44,7 +45,7 @@ pub(crate) fn running_agents(objects: &NamespaceObjects) -> BTreeMap<AgentName, 
     running.take(AGENTS_MAX).collect()
 }
 
-/// The state of every own agent.
+/// Returns the state of each bridge agent of this namespace: reporting, running without responding, or stopped.
 pub(crate) fn agents(objects: &NamespaceObjects, answers: &AgentAnswers) -> BTreeMap<AgentName, ObservedAgent> {
     let observe = |agent: &AgentName| match (pod(objects, agent), answers.get(agent)) {
         (Some(pod), Some(answer)) if pod.is_running => ObservedAgent::Reports(answer.report.clone()),

@@ -1,4 +1,7 @@
-//! Makes way for Karpenter, which taints only a machine whose budgets are all open already (ADR 0091).
+//! Lets Karpenter replace *drifted* machines, which no longer match their configuration (ADR 0091).
+//!
+//! Karpenter taints a machine only once all its pods may be evicted. The operator therefore cannot wait for the taint,
+//! and has to allow the eviction first.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +10,14 @@ use jiff::Timestamp;
 
 use crate::cache::ObservedMachine;
 
-/// How long one machine is offered. Karpenter looks every ten seconds, but may have other reasons to leave a machine alone.
+/// How long one node's eviction is offered to Karpenter before the next node's is. Karpenter checks every ten seconds,
+/// but may have other reasons to leave a machine alone.
 const OFFER_SECONDS: i64 = 300;
 
-/// The node whose eviction is asked for now: in turn, each that is alone on a drifted machine. Two budgets are never open together, so
-/// an offer of a machine with more nodes would be of no use.
+/// Returns the node whose eviction should be allowed now, so that Karpenter can replace its machine. The choice rotates
+/// over time among the nodes that are alone on a drifted machine.
+///
+/// Machines with several nodes are skipped, because two evictions are never allowed at once.
 pub(super) fn offered(
     machine_of: &BTreeMap<NodeName, String>,
     machines: &BTreeMap<String, ObservedMachine>,

@@ -1,4 +1,4 @@
-//! The files a pod sees, in one folder: the ConfigMap of its node, and what is mounted of certificate and key Secrets.
+//! Reconstructs the files in each node's configuration folder from its ConfigMap and its certificate and key Secrets.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,8 @@ use super::input::{ObservationInput, child, children};
 use crate::child::ChildKind;
 use crate::names::{self, MountedIdentity};
 
-/// Returns the digests of all files, and the contents of the checkpoint files among them.
+/// Returns the digests of the files in all nodes' configuration folders, and the parsed contents of the checkpoint
+/// files among them.
 pub(super) fn files(
     input: &ObservationInput<'_>,
 ) -> (BTreeMap<FileRef, ObservedFile>, BTreeMap<FileRef, CheckpointFile>) {

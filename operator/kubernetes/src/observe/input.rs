@@ -1,4 +1,4 @@
-//! The input of an observation, and lookups in it.
+//! The raw data that `observe` converts for the planner, and functions that look up cached objects.
 
 use std::collections::BTreeMap;
 
@@ -13,28 +13,28 @@ use crate::diff::IncompleteNode;
 use crate::node_client::PollResult;
 use crate::secrets::SecretContents;
 
-/// Everything that was seen of one namespace.
+/// Everything that the operator has read about one namespace, from which it builds the planner's input.
 #[derive(Clone, Copy, Debug)]
 pub struct ObservationInput<'a> {
-    /// The watched objects.
+    /// The cached objects of the namespace.
     pub objects: &'a NamespaceObjects,
-    /// The manifests among them.
+    /// The manifests of the namespace.
     pub manifests: &'a NamespaceManifests,
     /// The public contents of the namespace's Secrets.
     pub contents: &'a SecretContents,
-    /// The reports of the namespace's nodes.
+    /// The latest result of polling the namespace's nodes.
     pub poll: &'a PollResult,
-    /// The machines, where they are watched.
+    /// The cluster's machines (Kubernetes nodes) by name. Empty if machines are not watched.
     pub machines: &'a BTreeMap<String, ObservedMachine>,
-    /// Nodes of which an object could not be written as it should be, and why.
+    /// The nodes for which some generated object could not be written.
     pub incomplete: &'a BTreeMap<NodeName, IncompleteNode>,
-    /// Nodes whose next pod has not passed its dry run, and why.
+    /// The nodes whose replacement pod has failed its dry run, each with the reason.
     pub refused: &'a BTreeMap<NodeName, String>,
-    /// The time.
+    /// The time of the observation.
     pub now: Timestamp,
 }
 
-/// The parsed JSON of a child.
+/// Looks up a generated object in the cache and parses its JSON. Returns `None` if it is absent or unreadable.
 pub(crate) fn child(objects: &NamespaceObjects, kind: ChildKind, name: &str) -> Option<Value> {
     match &objects.get(&(Kind::Child(kind), name.to_owned()))?.item {
         Item::Child(_, text, _) => serde_json::from_str(text).ok(),

@@ -1,4 +1,5 @@
-//! The live children of a namespace, for comparison with the wanted ones.
+//! Extracts from the cache the generated objects that exist, for comparison with the desired ones, and the images that
+//! nodes have run successfully.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,8 @@ use crate::lower::PodProcess;
 use crate::names;
 use crate::secrets::SecretContents;
 
-/// Every child in the cache. A Secret is put together from its metadata and what was read of it; keys have no content here.
+/// Returns the generated objects in the cache. Each Secret is assembled from its cached metadata and its public
+/// `contents`, so key Secrets have no data.
 pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> LiveChildren {
     let live = objects.values().filter_map(|entry| match &entry.item {
         Item::Child(kind, text, _) => LiveChild::parse(*kind, &entry.name, text).ok(),
@@ -25,11 +27,14 @@ pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> L
     live.map(|child| ((child.kind, child.name.clone()), child)).collect()
 }
 
-/// How long a node is ready with another image before that is the one it keeps.
+/// How long a node must be ready with a new image before that image is recorded as its last working one.
 const PROVEN_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
-/// The image of every node that runs it, and runs it successfully where another one was `kept` before. As its pod was requested: another image in
-/// the pod is somebody's edit.
+/// Returns the image of each node whose pod has shown that the image works. A node with an earlier image in `kept` must
+/// have been ready for `PROVEN_AFTER`; any other only has to be running.
+///
+/// The image comes from the pod's process annotation, because a different image in the container is somebody else's
+/// edit.
 pub fn proven_images(
     objects: &NamespaceObjects,
     kept: &BTreeMap<NodeName, String>,
@@ -42,7 +47,7 @@ pub fn proven_images(
             let is_proven = if kept.contains_key(&node) {
                 now.duration_since(pod.ready_since?) >= PROVEN_AFTER
             } else {
-                // The first one only has to be there.
+                // A node's first image only has to start.
                 pod.is_running
             };
             is_proven.then_some((node, process.container?.image?))

@@ -1,4 +1,4 @@
-//! The manifests among the cached objects of a namespace.
+//! Extracts the manifests from the cached objects of a namespace.
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::Namespace;
@@ -6,18 +6,18 @@ use althing_operator::status::ObjectRef;
 
 use crate::cache::{Item, Kind, NamespaceObjects};
 
-/// The manifests, and what could not be read of them.
+/// The cached manifests of a namespace, separated into readable and unreadable ones.
 #[derive(Clone, Debug)]
 pub struct CachedManifests {
-    /// Those that can be read.
+    /// The manifests that were parsed successfully.
     pub manifests: NamespaceManifests,
-    /// Those that cannot: made by an older or newer version of their definition.
+    /// The manifests that cannot be parsed, for example because they were written for another version of the CRD.
     pub unreadable: Vec<UnreadableManifest>,
-    /// Objects that are being deleted: nothing is made for them any more.
+    /// The manifests that are being deleted. No objects are generated for them any more.
     pub terminating: Vec<ObjectRef>,
 }
 
-/// A manifest that cannot be read.
+/// A manifest that cannot be parsed, with the error message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnreadableManifest {
     pub kind: Kind,
@@ -25,7 +25,7 @@ pub struct UnreadableManifest {
     pub why: String,
 }
 
-/// Separates readable from unreadable manifests.
+/// Collects the manifests among a namespace's cached objects, and notes which are unreadable or being deleted.
 pub fn collect_manifests(namespace: Namespace, objects: &NamespaceObjects) -> CachedManifests {
     let mut cached = CachedManifests {
         manifests: NamespaceManifests::new(namespace),

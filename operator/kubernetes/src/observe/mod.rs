@@ -1,4 +1,5 @@
-//! Converts observations into the planner's input. Pure: the caller has already read the watches, Secrets and nodes.
+//! Converts cached objects, the public contents of Secrets and the nodes' reports into `Observed`, the planner's view
+//! of what exists. This module does no I/O.
 
 mod agents;
 mod drift;
@@ -33,7 +34,8 @@ use crate::child::ChildKind;
 use crate::lower::leaf;
 use crate::names;
 
-/// The observation.
+/// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `agents`, `canary_period` and
+/// `genesis_budget`.
 pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
@@ -51,13 +53,13 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
             .iter()
             .map(|(node, report)| (node.clone(), report.stores.clone()))
             .collect(),
-        // The driver reads these Secrets.
+        // The driver fills this in after reading the Secrets' labels.
         secret_faults: BTreeMap::new(),
-        // The driver has their answers.
+        // The driver fills this in from the agents' responses.
         agents: BTreeMap::new(),
         processes: pods.processes(),
         runs: pods.runs(),
-        // The driver knows the settings.
+        // The driver fills this in from the operator's settings.
         canary_period: jiff::SignedDuration::ZERO,
         stopping: pods.stopping(),
         reports: input.poll.reports.clone(),
@@ -81,7 +83,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         unconfirmed: pods.unconfirmed(),
         ended: ended(input.objects),
         keeps_group_files: false,
-        // The driver knows the budget.
+        // The driver fills this in from the memory budget.
         genesis_budget: None,
         orphaned_ledgers: BTreeSet::new(),
         started: BTreeSet::new(),
@@ -136,14 +138,14 @@ fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdenti
     found
 }
 
-/// The stored record of the attestations that `signer` has signed.
+/// Returns the stored record of the attestations that `signer` has signed, if there is one.
 fn attestations(objects: &NamespaceObjects, signer: &Identity) -> Option<String> {
     let object = child(objects, ChildKind::ConfigMap, &names::attestations(signer)?)?;
     let text = object.pointer("/data")?.get(names::ATTESTATIONS_FILE)?.as_str()?;
     Some(text.to_owned())
 }
 
-/// The recorded documents.
+/// Returns the genesis document of each group that has a genesis ConfigMap.
 fn genesis(objects: &NamespaceObjects) -> BTreeMap<GroupName, String> {
     let record = |name: &str| {
         let group = GroupName::new(name.strip_suffix("-genesis")?).ok()?;
@@ -154,7 +156,7 @@ fn genesis(objects: &NamespaceObjects) -> BTreeMap<GroupName, String> {
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
 }
 
-/// The records of gossiped bundles.
+/// Returns the text of each agency's gossiped bundle, as stored in its ConfigMap.
 pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String> {
     let record = |name: &str| {
         let agency = AgencyName::new(name.strip_prefix("agency.")?.strip_suffix(".bundle")?).ok()?;
@@ -167,7 +169,7 @@ pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
 }
 
-/// The groups whose records say that they have ended here.
+/// Returns the groups whose genesis ConfigMap is annotated with `althing.dev/ended=true`, which makes nodes leave them.
 fn ended(objects: &NamespaceObjects) -> BTreeSet<GroupName> {
     let ended = |name: &str| {
         let group = GroupName::new(name.strip_suffix("-genesis")?).ok()?;
@@ -178,7 +180,7 @@ fn ended(objects: &NamespaceObjects) -> BTreeSet<GroupName> {
     children(objects, ChildKind::ConfigMap).filter_map(ended).collect()
 }
 
-/// The specs that were accepted last.
+/// Returns the recorded last accepted spec of each manifest, as JSON text.
 fn accepted(input: &ObservationInput<'_>) -> BTreeMap<ObjectRef, String> {
     let manifests = input.manifests;
     let objects = manifests.objects().map(|(object, _)| object);
@@ -198,7 +200,7 @@ fn accepted(input: &ObservationInput<'_>) -> BTreeMap<ObjectRef, String> {
     records.chain(nodes).collect()
 }
 
-/// Includes recorded groups that no longer have a manifest.
+/// Maps group IDs to group names. It includes groups that have a recorded genesis but no longer a manifest.
 fn group_names(manifests: &NamespaceManifests, genesis: &BTreeMap<GroupName, String>) -> BTreeMap<GroupId, GroupName> {
     let recorded = genesis.iter().filter_map(|(name, document)| {
         let genesis = parse_canonical(document.as_bytes()).ok()?;
@@ -226,7 +228,7 @@ fn superseded(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     data(objects).into_iter().filter(is_marked).collect()
 }
 
-/// Nodes whose eviction is allowed at present.
+/// Returns the nodes whose PodDisruptionBudget currently allows an eviction.
 fn opened(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     let open = |name: &str| {
         let budget = child(objects, ChildKind::PodDisruptionBudget, name)?;

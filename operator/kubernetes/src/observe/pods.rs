@@ -1,4 +1,5 @@
-//! Pods → processes: their settings, their state, and obstacles to starting or replacing them.
+//! Derives from pods what the planner needs to know about node processes: their settings, their state, and the
+//! obstacles to starting or replacing them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,15 +24,18 @@ use crate::diff::IncompleteNode;
 use crate::lower::PodProcess;
 use crate::names;
 
-/// How long a pod runs before it is restarted for a group that has halted on it: the cause may be gone.
+/// The minimum age of a pod before it is restarted because a group has halted on its node. The restart is tried in case
+/// the cause has gone away.
 const HALT_RESTART_DELAY: SignedDuration = SignedDuration::from_mins(30);
 
-/// How long a new volume may take to be provisioned and bound before its absence is a trouble. Of a thousand claims made at once, most
-/// took over a minute. A provisioner's own warning is reported at once.
+/// How long a new volume may take to be provisioned and bound before that is reported as a problem. When a thousand
+/// claims were created at once, most took over a minute. A provisioner's own warning is reported immediately.
 const PROVISIONING_GRACE: SignedDuration = SignedDuration::from_mins(3);
-/// The scheduler's words for a claim that is not bound yet, which every new claim of a class with immediate binding is at first.
+/// The part of the scheduler's message that indicates an unbound claim. This is normal at first for a storage class
+/// with immediate binding.
 const UNBOUND: &str = "unbound immediate PersistentVolumeClaims";
 
+/// Derives the state of a namespace's nodes from their pods and related objects.
 pub(super) struct PodObserver<'a> {
     pub(super) input: &'a ObservationInput<'a>,
     pub(super) groups: &'a BTreeMap<GroupId, GroupName>,
@@ -45,12 +49,14 @@ impl PodObserver<'_> {
         }
     }
 
-    /// Nodes that have a pod. A node without one is simply not there yet, or again: it may always be started.
+    /// Returns the settings and state of the process of each node that has a pod. A node without a pod is omitted, and
+    /// may always be started.
     pub(super) fn processes(&self) -> BTreeMap<NodeName, ObservedProcess> {
         let nodes = self.input.manifests.nodes.keys();
         let processes = nodes.filter_map(|node| {
             let pod = self.pod(node)?;
-            // Without its labels its StatefulSet and its Services do not find it.
+            // A pod that has lost its labels must be replaced, because its StatefulSet and Services no longer select
+            // it.
             let process = pod.process.as_deref().filter(|_| pod.is_selected_as(node));
             let found = process.and_then(|text| PodProcess::read(text).ok());
             let found = found.or_else(|| self.placeholder_process(node))?;
@@ -66,8 +72,8 @@ impl PodObserver<'_> {
         processes.collect()
     }
 
-    /// A placeholder for a pod with a missing or corrupt annotation. It differs from the desired process, so the pod is replaced, under the
-    /// rules for a running node.
+    /// Returns placeholder settings for a pod whose process annotation is missing or corrupt. They differ from the
+    /// desired settings, so the pod is replaced under the usual rules for restarting a running node.
     fn placeholder_process(&self, node: &NodeName) -> Option<PodProcess> {
         let manifest = self.input.manifests.nodes.get(node)?;
         let key = self.input.contents.keys.get(&Identity::Node(node.clone()))?;
@@ -83,7 +89,7 @@ impl PodObserver<'_> {
         })
     }
 
-    /// The groups a node runs: as it says itself, else as its files say.
+    /// Returns the groups that a node runs, from its status report or, failing that, from the files in its ConfigMap.
     fn running_groups(&self, node: &NodeName) -> Vec<ProcessGroup> {
         let named = |id: GroupId, settings_digest: B256| {
             let name = self.groups.get(&id)?.clone();
@@ -113,7 +119,8 @@ impl PodObserver<'_> {
         groups
     }
 
-    /// A pod that is being deleted is left out: its container ends on request.
+    /// Returns, for each node, when its container started, how it last terminated and whether it is in a crash loop.
+    /// Pods that are being deleted are omitted, because their containers stop on request.
     pub(super) fn runs(&self) -> BTreeMap<NodeName, Run> {
         self.each(|node| {
             let pod = self.pod(node).filter(|pod| !pod.is_terminating)?;
@@ -131,7 +138,9 @@ impl PodObserver<'_> {
         self.input.manifests.nodes.keys().filter(is_stopping).cloned().collect()
     }
 
-    /// Nodes on machines that are to be drained, and nodes whose manifests ask for it. Without any, one that Karpenter may want to move.
+    /// Returns the nodes that should be evicted, because their machine is being drained or their manifest has the
+    /// `althing.dev/evict` annotation. If there are none, it may return one node whose machine Karpenter wants to
+    /// replace.
     pub(super) fn evictions(&self) -> BTreeMap<NodeName, DisruptionReason> {
         let is_requested = |node: &NodeName| {
             let manifest = self.input.manifests.nodes.get(node);
@@ -152,7 +161,7 @@ impl PodObserver<'_> {
             .collect()
     }
 
-    /// The nodes of which something is found.
+    /// Calls `find` for every Node manifest, and collects the results that are not `None`.
     fn each<T>(&self, find: impl Fn(&NodeName) -> Option<T>) -> BTreeMap<NodeName, T> {
         let nodes = self.input.manifests.nodes.keys();
         nodes.filter_map(|node| Some((node.clone(), find(node)?))).collect()
@@ -162,7 +171,8 @@ impl PodObserver<'_> {
         self.each(|node| self.pod(node)?.machine.clone())
     }
 
-    /// Nodes with a ready pod that is not the one that answered last, or with one that is being deleted.
+    /// Returns the nodes whose last report may not describe their current pod: a new pod is ready but has not responded
+    /// yet, or the running pod is being deleted.
     pub(super) fn unconfirmed(&self) -> BTreeSet<NodeName> {
         let replaced = self.input.poll.pods.iter().filter(|(node, answered)| {
             let entry = self.input.objects.get(&(Kind::Pod, names::pod(node)));
@@ -173,7 +183,8 @@ impl PodObserver<'_> {
         replaced.map(|(node, _)| node.clone()).collect()
     }
 
-    /// Nodes to be restarted although nothing of them has changed.
+    /// Returns the nodes that need a restart although their settings are unchanged: a group has halted on them, or a
+    /// user ran `kubectl rollout restart`.
     pub(super) fn restarts(&self) -> BTreeMap<NodeName, DisruptionReason> {
         self.each(|node| self.restart(node))
     }
@@ -181,9 +192,10 @@ impl PodObserver<'_> {
     fn restart(&self, node: &NodeName) -> Option<DisruptionReason> {
         let pod = self.pod(node)?;
         let report = self.input.poll.reports.get(node);
-        // A group without a genesis hash was not opened: a person stopped it, or its node tries by itself what a restart would try.
+        // A group without a genesis hash was never opened. A restart would not help: either a user stopped it, or the
+        // node is already retrying.
         let has_halted = |group: &GroupStatus| group.halted.is_some() && group.genesis_hash.is_some();
-        // A new pod does not mend a store, and would take one back from the process that has claimed it.
+        // A restart does not repair an external database, and would take it back from the process that has claimed it.
         let is_held_by_store = |store: &StoreStatus| {
             matches!(
                 store.state,
@@ -205,7 +217,7 @@ impl PodObserver<'_> {
             .then_some(DisruptionReason::RestartRequested)
     }
 
-    /// Nodes whose pod would not come back as it should if it were deleted now.
+    /// Returns the nodes whose pod would not be recreated correctly if it were deleted now, each with the reason.
     pub(super) fn obstructed(&self) -> BTreeMap<NodeName, Obstruction> {
         self.each(|node| self.obstruction(node))
     }
@@ -235,7 +247,8 @@ impl PodObserver<'_> {
         Some(Obstruction { kind, message })
     }
 
-    /// The reason why the next pod of an incompletely written node may not start, if there is one.
+    /// Explains why the replacement pod of a node with a failed write might not start, or returns `None` if the failure
+    /// does not affect it.
     fn unfit_successor(&self, node: &NodeName, pod: &ObservedPod, incomplete: &IncompleteNode) -> Option<String> {
         if let Some(object) = self.missing_object(node) {
             return Some(format!("its next pod needs {object}, which is missing"));
@@ -250,7 +263,8 @@ impl PodObserver<'_> {
             .then(|| "its next pod would differ from this one, and its StatefulSet is not kept up to date".to_owned())
     }
 
-    /// A StatefulSet that is being deleted still reports its revisions, but creates no pods.
+    /// Returns an explanation if the node's StatefulSet is being deleted. Such a StatefulSet still reports its
+    /// revisions, but creates no pods.
     fn stateful_set_deleted(&self, node: &NodeName) -> Option<String> {
         let finalizers = self.stateful_set(node)?.deletion_waits_for.as_ref()?.join(", ");
         Some(format!(
@@ -267,7 +281,8 @@ impl PodObserver<'_> {
         }
     }
 
-    /// The node's StatefulSet, ConfigMap or certificate, if it is not there. A dry run needs the first and does not check mounts.
+    /// Returns the kind and name of the node's StatefulSet, ConfigMap or certificate Secret, if one is missing. A dry
+    /// run cannot detect this, because it needs the StatefulSet and does not check mounts.
     fn missing_object(&self, node: &NodeName) -> Option<String> {
         let children = [
             (ChildKind::StatefulSet, names::node(node)),
@@ -281,7 +296,7 @@ impl PodObserver<'_> {
             .map(|(kind, name)| format!("{kind} {name}"))
     }
 
-    /// Whether the node's next pod needs no volume.
+    /// Returns whether the node's ledgers are in an external database, so that its next pod needs no persistent volume.
     fn is_stored(&self, node: &NodeName) -> bool {
         let status = self.input.manifests.nodes.get(node).and_then(|it| it.status.as_ref());
         status
@@ -289,7 +304,8 @@ impl PodObserver<'_> {
             .is_some_and(|store| store.phase == StorePhase::Stored)
     }
 
-    /// How the pod would lose its volume, if it would.
+    /// Returns an explanation if deleting the pod would lose its data, because its PersistentVolumeClaim is missing, is
+    /// being deleted or was recreated.
     fn volume_lost(&self, node: &NodeName, pod: &ObservedPod) -> Option<String> {
         if pod.has_disposable_disk || self.is_stored(node) {
             return None;
@@ -323,7 +339,8 @@ impl PodObserver<'_> {
         shortages.all(|shortage| shortage.is_some()).then(|| format!("no machine has the {resource} that its next pod requests; lower spec.resources, or add a larger machine"))
     }
 
-    /// Why the pod's machine would not take it again, if it would not.
+    /// Returns an explanation if the pod's machine, to which its volume may be bound, would not accept a replacement
+    /// pod: it is cordoned, too small or tainted.
     fn machine_closed(&self, node: &NodeName, pod: &ObservedPod) -> Option<String> {
         let machine = pod.machine.as_ref().filter(|_| !self.is_stored(node))?;
         let closed = self.input.machines.get(machine)?;
@@ -357,7 +374,7 @@ impl PodObserver<'_> {
         }
     }
 
-    /// Of a pod that has a machine and runs nothing: what its kubelet could not do.
+    /// Returns the sandbox or mount failure that the kubelet has reported for a pod that is scheduled but not running.
     fn kubelet_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
         let uid = &self.input.objects.get(&(Kind::Pod, names::pod(node)))?.uid;
         let kinds = [WarningKind::SandboxCreation, WarningKind::Mount];
@@ -371,7 +388,7 @@ impl PodObserver<'_> {
         })
     }
 
-    /// The API server's refusal of a missing pod, from the events of its StatefulSet.
+    /// Returns the reason why the API server rejected a node's pod, from the Events of its StatefulSet.
     fn refused(&self, node: &NodeName) -> Option<PodProblem> {
         let warning = self.warning_of_child(WarningKind::PodCreation, ChildKind::StatefulSet, &names::node(node))?;
         Some(PodProblem {
@@ -380,8 +397,10 @@ impl PodObserver<'_> {
         })
     }
 
-    /// The reason why a pod has no machine. A pending claim is no evidence, because volumes are often bound only after scheduling. The
-    /// claim's warning is used if the scheduler's message is missing or mentions volumes.
+    /// Returns the reason why a pod is not scheduled, if one is known.
+    ///
+    /// A pending claim alone is no evidence, because volumes are often bound only after scheduling. The claim's warning
+    /// Event is used if the scheduler's message is missing or mentions volumes.
     fn scheduling_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
         let why = pod.unschedulable.as_deref();
         if let Some(why) = why.filter(|why| !mentions_volumes(why) || why.contains("anti-affinity")) {
@@ -398,7 +417,7 @@ impl PodObserver<'_> {
         let is_young = pod
             .created
             .is_some_and(|created| self.input.now.duration_since(created) < PROVISIONING_GRACE);
-        // The scheduler's words stay on the pod until it tries again.
+        // The scheduler's message stays on the pod until its next attempt, even if the claim is bound by now.
         let why = why.filter(|why| !((is_young || is_bound) && why.contains(UNBOUND)));
         let message = warning.or(why)?.to_owned();
         let kind = if is_bound && message.contains("node affinity") {
@@ -409,13 +428,14 @@ impl PodObserver<'_> {
         Some(PodProblem { kind, message })
     }
 
-    /// The warning about a child that is there.
+    /// Returns the cached warning Event about a generated object, if both exist.
     fn warning_of_child(&self, warning: WarningKind, kind: ChildKind, name: &str) -> Option<&WarningEvent> {
         let child = self.input.objects.get(&(Kind::Child(kind), name.to_owned()))?;
         self.warning(warning, name, &child.uid)
     }
 
-    /// The warning about an object; not that about one of its name before it.
+    /// Returns the cached warning Event about the object with this name and UID. It ignores Events about an earlier
+    /// object with the same name.
     fn warning(&self, kind: WarningKind, name: &str, uid: &str) -> Option<&WarningEvent> {
         match &self.input.objects.get(&(Kind::Warning(kind), name.to_owned()))?.item {
             Item::Warning(_, warning) if warning.object == uid => Some(warning),
@@ -424,7 +444,7 @@ impl PodObserver<'_> {
     }
 }
 
-/// These mark a scheduler's message as being about volumes. `ephemeral-storage` must not match.
+/// The keywords that identify a scheduler message as being about volumes. They must not match `ephemeral-storage`.
 const VOLUME_KEYWORDS: [&str; 4] = ["volume", "pvc", "storageclass", "free storage"];
 
 fn mentions_volumes(message: &str) -> bool {
@@ -432,7 +452,8 @@ fn mentions_volumes(message: &str) -> bool {
     VOLUME_KEYWORDS.iter().any(|words| message.contains(words))
 }
 
-/// Why the container of a pod that has a machine does not run.
+/// Returns the reason why a scheduled pod's container is not running, such as a failed image pull or a crash. Returns
+/// `None` if the kubelet reports no known failure.
 pub(super) fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
     let (reason, message) = pod.waiting.as_ref()?;
     let kind = match reason.as_str() {
@@ -444,7 +465,7 @@ pub(super) fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
         _ => return None,
     };
     let message = match (kind, &pod.last_termination) {
-        // The kubelet words its waiting differently at every try; what does not change is enough.
+        // The kubelet's message changes with every attempt, so report only the parts that stay the same.
         (PodProblemKind::ImageCannotBePulled, _) => pod.image.as_deref().unwrap_or("its image").to_owned(),
         (PodProblemKind::ContainerCrashes, Some(ended)) => {
             let image = pod.image.as_deref().unwrap_or_default();
@@ -456,7 +477,8 @@ pub(super) fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
     Some(PodProblem { kind, message })
 }
 
-/// A waiting or terminated container is proven stopped; one that was last reported as running is not.
+/// Returns the state of a pod's process. It is `Stopped` only if the kubelet's last report does not show the container
+/// as running.
 const fn state(pod: &ObservedPod) -> ProcessState {
     match (pod.is_running, pod.is_ready && !pod.is_terminating) {
         (true, true) => ProcessState::Ready,
