@@ -1,4 +1,5 @@
-//! `spec.genesis.accounts` → the accounts of block 0, and the warning about those whose private key is public.
+//! Converts a Group's `spec.genesis.accounts` into the accounts of block 0, and warns about accounts whose private key
+//! is publicly known.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -12,16 +13,16 @@ use crate::controller::{Hold, Outcome};
 use crate::status::{Reason, abridge_list};
 use crate::suite;
 
-/// The keys from 1 to this number count as well known.
+/// Private keys whose numeric value is between 1 and this number are easy to guess, and count as well known.
 const TINY_KEY_MAX: u32 = 256;
 
-/// Reads and checks the accounts of a manifest.
+/// Parses and validates the entries of a Group's `spec.genesis.accounts`. An invalid entry gives a `Hold::Stalled`.
 pub fn of_spec(spec: &[GenesisAccount]) -> Outcome<Accounts> {
     let text = |account: &GenesisAccount| AccountText {
         address: account.address.clone(),
         balance: account.balance.clone(),
         code: account.code.clone(),
-        // A negative one becomes too large.
+        // A negative nonce wraps around to a value that is rejected as too large.
         nonce: account.nonce.map(i64::cast_unsigned),
         storage: account.storage.clone(),
     };
@@ -29,7 +30,7 @@ pub fn of_spec(spec: &[GenesisAccount]) -> Outcome<Accounts> {
         .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.genesis.accounts: {error}")))
 }
 
-/// Names the accounts whose private key is well known, if there are any.
+/// Returns a warning that lists the genesis accounts whose private key is publicly known, or `None` if there are none.
 pub fn key_warning(accounts: &Accounts) -> Option<String> {
     let known = accounts.iter().filter(|(address, _)| WELL_KNOWN.contains(*address));
     let known: Vec<_> = known.map(|(address, _)| format!("{address:#x}")).collect();
@@ -55,7 +56,7 @@ static WELL_KNOWN: LazyLock<BTreeSet<Address>> = LazyLock::new(|| {
     tiny.chain(PUBLISHED.iter().copied()).collect()
 });
 
-/// The accounts that development tools hand out.
+/// The addresses of the default accounts of Ethereum development tools, whose private keys are published.
 const PUBLISHED: &[Address] = &[
     // Hardhat and anvil: the mnemonic "test test … junk".
     address!("f39fd6e51aad88f6f4ce6ab8827279cfffb92266"),

@@ -1,10 +1,11 @@
-//! Clients' TLS: which certificates a node's listener and an agency's clients show each other.
+//! Selects the certificates that RPC clients and a node's RPC listener use for TLS.
 //!
-//! Browsers, Prometheus, SDKs and this operator do not support the TLS of the SM edition (spec/ledger.md 6). An agency on an SM2 chain
-//! therefore has a second set of certificates on P-256, under its own client authority. That set is in no bundle, and no registrar signs
-//! it. A P-256 chain has only the chain's set.
+//! Browsers, Prometheus, SDKs and this operator do not support the TLS of the SM edition (spec/ledger.md 6). In that
+//! edition, each agency therefore has a second set of certificates on P-256, issued by a separate certificate
+//! authority, its *client authority*. That set is not shared with other agencies, and the registrar does not sign it.
+//! In the standard edition, clients use the certificates that descend from the chain certificate.
 //!
-//! Only this module chooses between the two.
+//! Only this module chooses between the two sets.
 
 use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
@@ -13,17 +14,19 @@ use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, AgentName, BridgeName, NodeName};
 use crate::plan::Identity;
 
-/// Which set of certificates serves clients.
+/// The set of certificates that is used for TLS between RPC clients and nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientSet {
-    /// The chain's: an agency issues its clients' certificates, and a node's certificate serves them as it serves peers.
+    /// The certificates that descend from the chain certificate. The agency's key issues the client certificates, and a
+    /// node presents the same certificate to clients and peers.
     Chain,
-    /// A second one: the agency's client authority issues its clients' certificates and one for each of its nodes' listeners.
+    /// A separate set on P-256, for the SM edition. The agency's client authority issues the client certificates, and a
+    /// certificate for the RPC listener of each node.
     Second,
 }
 
 impl ClientSet {
-    /// The set of a consortium of this edition.
+    /// Returns the set of certificates that RPC clients use in the given edition.
     pub const fn of(edition: Cryptography) -> Self {
         match edition {
             Cryptography::Standard => Self::Chain,
@@ -31,12 +34,14 @@ impl ClientSet {
         }
     }
 
-    /// The client authority of an agency; none where the agency's own key issues.
+    /// Returns the identity of the agency's separate certificate authority for clients, or `None` if the agency's main
+    /// key issues the client certificates.
     pub fn authority(self, agency: &AgencyName) -> Option<Identity> {
         (self == Self::Second).then(|| Identity::ClientAuthority(agency.clone()))
     }
 
-    /// The identity of a node's listener; none where the node's own serves.
+    /// Returns the separate identity of the node's RPC listener, or `None` if the listener uses the node's main
+    /// certificate.
     pub fn listener(self, node: &NodeName) -> Option<Identity> {
         (self == Self::Second).then(|| Identity::Listener(node.clone()))
     }
@@ -45,29 +50,30 @@ impl ClientSet {
 /// The file names of a TLS listener, relative to the node's configuration folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListenerFiles {
-    /// The authority that must have issued client certificates.
+    /// The file with the certificate authority that must have issued the clients' certificates.
     pub authority: &'static str,
-    /// The listener's certificate.
+    /// The file with the certificate that the listener presents.
     pub certificate: &'static str,
     pub key: &'static str,
 }
 
 impl ListenerFiles {
-    /// The folder of the second set. FISCO's SM nodes keep theirs in a folder of this name.
+    /// The folder of the P-256 certificates that a node of the SM edition uses with clients. FISCO's SM nodes use the
+    /// same name.
     pub const FOLDER: &'static str = "origin_cert";
-    /// The second set.
+    /// The file names of the P-256 certificates and key that a node of the SM edition uses with clients.
     pub const SECOND: Self = Self {
         authority: "origin_cert/ca.crt",
         certificate: "origin_cert/node.crt",
         key: "origin_cert/node.key",
     };
 
-    /// The certificate for clients that know only secp256k1, in both editions (ADR 0072).
+    /// The file with the certificate for clients that support only secp256k1. Both editions have it (ADR 0072).
     pub const CHANNEL_CERTIFICATE: &'static str = "channel.crt";
-    /// On secp256k1, and made again when it is lost.
+    /// The file with the secp256k1 private key of the channel certificate. The key is generated again if it is lost.
     pub const CHANNEL_KEY: &'static str = "channel.key";
 
-    /// Those of a node in a consortium of this edition.
+    /// Returns the names of the files that a node's RPC listener uses in the given edition.
     pub const fn in_consortium(edition: Cryptography) -> Self {
         match ClientSet::of(edition) {
             ClientSet::Second => Self::SECOND,
@@ -84,30 +90,32 @@ impl ListenerFiles {
 }
 
 impl NamespaceManifests {
-    /// The set that serves the clients of an agency, as soon as its edition is known.
+    /// Returns the set of certificates that the agency's RPC clients use, or `None` if the Agency or its Consortium is
+    /// missing.
     pub fn client_set(&self, agency: &str) -> Option<ClientSet> {
         self.edition_of_agency(agency).map(ClientSet::of)
     }
 
-    /// The client authority of an agency; none where it has none, or its edition is not known yet.
+    /// Returns the identity of the agency's separate certificate authority for clients. Returns `None` in the standard
+    /// edition, and while the edition is unknown.
     pub fn client_authority(&self, agency: &AgencyName) -> Option<Identity> {
         self.client_set(agency.as_str())?.authority(agency)
     }
 
-    /// The identities of an own agency.
+    /// Lists the identities for which a local agency needs a private key.
     pub fn keys_of_agency(&self, agency: &AgencyName) -> impl Iterator<Item = Identity> {
         let always = [Identity::AgencyCa, Identity::Governance, Identity::Sdk, Identity::Admin];
         let always = always.map(|kind| kind(agency.clone()));
         always.into_iter().chain(self.client_authority(agency))
     }
 
-    /// The identities of an own node.
+    /// Lists the identities for which a local node needs a private key.
     pub fn keys_of_node(&self, node: &NodeName) -> impl Iterator<Item = Identity> {
         let always = [Identity::Node, Identity::Channel].map(|kind| kind(node.clone()));
         always.into_iter().chain(self.listener(node))
     }
 
-    /// The agents of a bridge's declared own signers.
+    /// Lists the names of a bridge's agents: one for each local agency in its `spec.signers`.
     pub fn agents_of(&self, bridge: &BridgeName) -> impl Iterator<Item = AgentName> {
         let signers = self.bridges.get(bridge).into_iter().flat_map(|it| &it.spec.signers);
         let agencies = signers.filter_map(|it| self.agencies.get_key_value(it.agency.as_str()));
@@ -115,12 +123,14 @@ impl NamespaceManifests {
         own.map(|(agency, _)| AgentName::new(bridge.clone(), agency.clone()))
     }
 
-    /// The identity that a node presents to RPC clients over TLS: its listener's, else its own.
+    /// Returns the identity that a node presents to RPC clients over TLS. This is the separate listener identity if
+    /// there is one, and otherwise the node's main identity.
     pub fn rpc_identity(&self, node: &NodeName) -> Identity {
         self.listener(node).unwrap_or_else(|| Identity::Node(node.clone()))
     }
 
-    /// The identity of a node's listener; none where the node's own serves, or its edition is not known yet.
+    /// Returns the separate identity of the node's RPC listener. Returns `None` in the standard edition, and while the
+    /// edition is unknown.
     pub fn listener(&self, node: &NodeName) -> Option<Identity> {
         let agency = &self.nodes.get(node)?.spec.agency;
         self.client_set(agency)?.listener(node)

@@ -1,6 +1,8 @@
-//! Group spec and node identities → the canonical genesis, rendered once and never again.
+//! Builds a group's canonical genesis document from its `spec.genesis`, the sealers' nodeIDs and the agencies'
+//! accounts.
 //!
-//! A recorded document always wins, because it is in block 0. A difference from the manifest is only reported.
+//! The document is rendered only once. After that the recorded document takes precedence, because it is in block 0, and
+//! a difference from the manifest is only reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,33 +24,34 @@ use crate::permissions::{self, EntryError};
 use crate::status::Reason;
 use crate::suite;
 
-/// The shortest and longest round timeout.
+/// The minimum and maximum timeout of a consensus round (`spec.genesis.consensus.timeout`).
 const TIMEOUT: (SignedDuration, SignedDuration) = (SignedDuration::from_millis(100), SignedDuration::from_secs(60));
-/// The shortest and longest heartbeat.
+/// The minimum and maximum of `spec.genesis.consensus.heartbeat`, the interval at which an idle group produces empty
+/// blocks.
 const HEARTBEAT: (SignedDuration, SignedDuration) = (SignedDuration::from_millis(100), SignedDuration::from_hours(1));
-/// The shortest and longest step of Aura.
+/// The minimum and maximum duration of a step, the time slot for one block in the Aura consensus.
 const STEP: (SignedDuration, SignedDuration) = (SignedDuration::from_millis(100), SignedDuration::from_secs(10));
 
-/// A genesis with its document.
+/// A group's genesis in parsed form, with its canonical text and the hash of that text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GenesisDocument {
-    /// The value.
+    /// The parsed genesis.
     pub genesis: Genesis,
-    /// The canonical document.
+    /// The genesis as canonical JSON text, from which the hash is computed.
     pub document: String,
     pub hash: B256,
 }
 
-/// The genesis document's hash, in the hash of its edition.
+/// Hashes a genesis document with the edition's hash function, Keccak-256 or SM3.
 pub fn hash_of(cryptography: Cryptography, document: &str) -> B256 {
     suite::of(cryptography).hash_fn()(document.as_bytes())
 }
 
 impl GenesisDocument {
-    /// The document of a value.
+    /// Renders a genesis as its canonical document and hashes it. Fails if a node would reject the document.
     pub fn of(genesis: Genesis) -> Outcome<Self> {
         let bytes = canonical_document(&genesis);
-        // Held to the same rules that the node reads it with, before anybody signs or records it.
+        // Check the document with the node's parser before it is signed or recorded.
         parse_canonical(&bytes)
             .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.genesis: {error}")))?;
         let document = String::from_utf8(bytes).map_err(|error| Hold::field("spec.genesis", error, "text"))?;
@@ -59,7 +62,7 @@ impl GenesisDocument {
         })
     }
 
-    /// A recorded document.
+    /// Parses and hashes a stored genesis document. Fails if the document is damaged.
     pub fn recorded(document: &str) -> Outcome<Self> {
         let genesis = parse_canonical(document.as_bytes()).map_err(|error| {
             Hold::stalled(
@@ -74,7 +77,8 @@ impl GenesisDocument {
         })
     }
 
-    /// In which fields somebody else's genesis differs, in words, each side by its name; none when it does not.
+    /// Describes the fields in which `other` differs from this genesis, or returns `None` if there are none. `here`
+    /// labels this genesis's values and `there` the other's.
     pub fn describe_differences(&self, here: &str, other: &Genesis, there: impl std::fmt::Display) -> Option<String> {
         let found = differences(&self.genesis, other);
         let descriptions = found
@@ -83,7 +87,8 @@ impl GenesisDocument {
         (!found.is_empty()).then(|| descriptions.collect::<Vec<_>>().join("; "))
     }
 
-    /// In which fields another genesis differs, in words; none when it does not.
+    /// Describes the fields in which `other`, rendered from a manifest, differs from this recorded genesis. Returns
+    /// `None` if there are none.
     pub fn difference(&self, other: &Genesis) -> Option<String> {
         let found = differences(&self.genesis, other);
         let descriptions = found
@@ -93,22 +98,26 @@ impl GenesisDocument {
     }
 }
 
-/// The inputs of a genesis other than its spec.
+/// The values besides `spec.genesis` that are needed to build a genesis.
 #[derive(Clone, Copy, Debug)]
 pub struct GenesisInputs<'a> {
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// Its edition.
+    /// The consortium's set of algorithms: standard or SM.
     pub cryptography: Cryptography,
     /// The group's number.
     pub group_id: GroupId,
-    /// The nodeIDs of the sealers.
+    /// The known nodeIDs by Node name, for resolving the names of the sealers.
     pub sealers: &'a BTreeMap<NodeName, NodeId>,
-    /// The accounts of the seats.
+    /// The known governance accounts by Agency name, for resolving committee seats and permissions.
     pub accounts: &'a BTreeMap<AgencyName, Address>,
 }
 
-/// Makes the genesis value, every default explicit.
+/// Builds a genesis from a Group's `spec.genesis`, with names resolved and all defaults filled in.
+///
+/// # Errors
+///
+/// Returns `Hold::Pending` while a nodeID or an account is unknown, and `Hold::Stalled` for an invalid field.
 pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis> {
     let number = |field: &str, value: i64| {
         u64::try_from(value).map_err(|_| Hold::field(field, value, "a positive whole number"))

@@ -1,8 +1,10 @@
-//! Names that are known to be names: checked once, trusted afterwards.
+//! Types for validated names. A name is checked when it is created, and can then be used in paths and certificates
+//! without escaping.
 //!
-//! Every object name ends up as a folder, a Kubernetes object name, a DNS label and a certificate's common name, so the rule
-//! is the narrowest of them: a DNS-1035 label, short enough for every child (`<node>-certificate` in a 52-byte name).
-//! Namespaces are not ours to name: theirs is Kubernetes' own rule, an RFC 1123 label, which may begin with a digit.
+//! An object's name becomes a folder, a Kubernetes object name, a DNS label and a certificate's common name, so it
+//! follows the strictest of their rules. It must be a DNS-1035 label that leaves room for suffixes
+//! (`<node>-certificate` must fit into 52 bytes). A namespace follows Kubernetes' own rule, an RFC 1123 label, which
+//! may begin with a digit.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -11,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 pub use althing_crds::NAME_BYTES_MAX;
 
-/// A text that is no name.
+/// The error for a string that is not a valid name of an object or a namespace.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{kind} name {found:?}: accepted are 1 to {accepted} of the characters a-z, 0-9 and '-', beginning with a {} and ending with a letter or digit",
@@ -20,7 +22,7 @@ pub use althing_crds::NAME_BYTES_MAX;
 pub struct NameError {
     /// The kind of object being named.
     pub kind: &'static str,
-    /// The text.
+    /// The rejected string.
     pub found: String,
     /// The longest accepted name, in bytes.
     pub accepted: usize,
@@ -31,9 +33,9 @@ pub struct NameError {
 /// The characters allowed at the start of a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FirstCharacter {
-    /// A letter: a DNS-1035 label.
+    /// The name must begin with a lower-case letter, as a DNS-1035 label does.
     Letter,
-    /// A letter or a digit: an RFC 1123 label.
+    /// The name must begin with a lower-case letter or a digit, as an RFC 1123 label does.
     LetterOrDigit,
 }
 
@@ -50,7 +52,7 @@ impl FirstCharacter {
     }
 }
 
-/// Whether the text is a label of at most `bytes_max` bytes.
+/// Returns whether `text` is a lower-case DNS label of at most `bytes_max` bytes.
 fn is_label(text: &str, bytes_max: usize, first: FirstCharacter) -> bool {
     let bytes = text.as_bytes();
     bytes.len() <= bytes_max
@@ -69,7 +71,7 @@ macro_rules! names {
         pub struct $name(String);
 
         impl $name {
-            /// Checks a text.
+            /// Creates a name. Fails if `text` is not a lower-case DNS label or is too long.
             pub fn new(text: impl Into<String>) -> Result<Self, NameError> {
                 let text = text.into();
                 if is_label(&text, $bytes_max, FirstCharacter::$first) {
@@ -84,7 +86,7 @@ macro_rules! names {
                 }
             }
 
-            /// The name as text.
+            /// Returns the name as a string slice.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -131,7 +133,7 @@ macro_rules! names {
 }
 
 names! {
-    /// A namespace: one trust domain.
+    /// The name of a namespace. A namespace is a trust boundary: its manifests can refer only to objects within it.
     Namespace, "namespace", 63, LetterOrDigit;
 }
 
@@ -145,7 +147,7 @@ macro_rules! object_names {
 }
 althing_crds::kinds!(object_names);
 
-/// The agent that one agency runs for one bridge, written `BRIDGE.AGENCY`.
+/// The name of the agent process that one agency runs for one bridge, written `BRIDGE.AGENCY`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct AgentName {
@@ -155,20 +157,23 @@ pub struct AgentName {
 }
 
 impl AgentName {
+    /// Creates the name of the agent that `agency` runs for `bridge`.
     pub fn new(bridge: BridgeName, agency: AgencyName) -> Self {
         let text = format!("{bridge}.{agency}");
         Self { bridge, agency, text }
     }
 
+    /// Returns the name of the bridge that the agent serves.
     pub const fn bridge(&self) -> &BridgeName {
         &self.bridge
     }
 
+    /// Returns the name of the agency that runs the agent.
     pub const fn agency(&self) -> &AgencyName {
         &self.agency
     }
 
-    /// The name as text.
+    /// Returns the name in the form `BRIDGE.AGENCY`.
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -195,8 +200,8 @@ impl From<AgentName> for String {
     }
 }
 
-/// One of the chain keys of a consortium. The first is written as the consortium, `trade`; those that a chain certificate rolls
-/// over to have their number behind it, `trade.2`.
+/// The name of one of a consortium's chain keys (root keys). The first key has the consortium's name, such as `trade`.
+/// Later keys append their number, as in `trade.2`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ChainKeyName {
@@ -206,7 +211,7 @@ pub struct ChainKeyName {
 }
 
 impl ChainKeyName {
-    /// The key of this number, from 1.
+    /// Creates the name of the consortium's chain key with the given number. Numbers start at 1, and 0 is treated as 1.
     pub fn new(consortium: ConsortiumName, number: u16) -> Self {
         let text = match number {
             0 | 1 => consortium.to_string(),
@@ -219,21 +224,22 @@ impl ChainKeyName {
         }
     }
 
-    /// The key every consortium begins with.
+    /// Returns the name of the consortium's initial chain key, number 1.
     pub fn first(consortium: ConsortiumName) -> Self {
         Self::new(consortium, 1)
     }
 
+    /// Returns the consortium that the key belongs to.
     pub const fn consortium(&self) -> &ConsortiumName {
         &self.consortium
     }
 
-    /// Its number, from 1.
+    /// Returns the chain key's number, which starts at 1.
     pub const fn number(&self) -> u16 {
         self.number
     }
 
-    /// The name as text.
+    /// Returns the name as a string slice, such as `trade` or `trade.2`.
     pub fn as_str(&self) -> &str {
         &self.text
     }
@@ -258,7 +264,7 @@ impl TryFrom<String> for ChainKeyName {
         let Some((consortium, number)) = text.split_once('.') else {
             return ConsortiumName::new(text).map(Self::first);
         };
-        // Only the text that a key is written as: `trade.02` is another file name and no key.
+        // Accept only the canonical spelling, because `trade.02` would be a different file name.
         let read = number
             .parse()
             .ok()

@@ -1,5 +1,8 @@
-//! The files a node reads, made by the typed writers of `althing_types`, parsed back and compared before they are in a plan:
-//! text from a manifest is data (spec/safety.md 8).
+//! Renders the files in a node's folder: its configuration, peer list and certificates, and each group's genesis and
+//! settings.
+//!
+//! Each configuration file is rendered by a typed writer of `althing_types`, parsed back and compared with its input.
+//! Text from a manifest therefore cannot inject settings (spec/safety.md 8).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -24,18 +27,24 @@ use crate::controller::{Hold, Outcome};
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
 use crate::status::Reason;
 
-/// The files of one node.
+/// The rendered files of one node, with the digests that show whether a change needs a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeFiles {
-    /// The files, by path.
+    /// All files of the node, sorted by path.
     pub files: Vec<File>,
-    /// Digest of what the node reads only at its start, its groups' files apart.
+    /// The digest of the settings that the node reads only at start-up, excluding those of its groups. The node needs a
+    /// restart when it changes.
     pub restart_digest: B256,
-    /// The digest of each group's `group.N.ini`, without its allowlist.
+    /// The digest of each group's `group.N.ini` without its allowlist. The node needs a restart when one changes.
     pub settings_digests: BTreeMap<GroupId, B256>,
 }
 
-/// Makes the files of one own node, which keeps out whom `enforced` names. `groups` are those it takes part in, by ascending number.
+/// Renders all files of a local node. `enforced` lists the revoked identities that the node must refuse, and `groups`
+/// has its groups by ascending number.
+///
+/// # Errors
+///
+/// Fails if an address is invalid, or if a file would not parse back to the values that it was rendered from.
 pub fn node_files(
     node: &NodeFacts,
     own: &OwnNode,
@@ -44,7 +53,7 @@ pub fn node_files(
     peers: &[Peer],
 ) -> Outcome<NodeFiles> {
     let config = complete_config(own, chain, enforced)?;
-    // Lists are read again by a running node, so that they do not ask for a restart.
+    // A running node reloads these settings, so they are left out of the restart digest.
     let without_lists = NodeConfig {
         blacklist: Blacklist::default(),
         whitelist: Default::default(),
@@ -95,7 +104,8 @@ pub fn node_files(
             ),
         ]);
     }
-    // A client authority is a root, which clients have. An agency's certificate is sent along.
+    // A client authority is a root that clients already have. An agency's certificate is an intermediate, so it is
+    // appended.
     let above = own.listener.is_none().then(|| own.agency_certificate.clone());
     let channel: Vec<_> = [own.channel.clone()].into_iter().chain(above).collect();
     texts.push((folders.configured(ListenerFiles::CHANNEL_CERTIFICATE), bundle(&channel)));
@@ -137,8 +147,8 @@ pub fn node_files(
     })
 }
 
-/// The lines of an INI text that are not those of the defaults, each behind its section. A version of this program that writes one
-/// key more, at its default, decides nothing new, and no node is restarted for it.
+/// Returns the lines of an INI text that differ from `defaults`, each prefixed with its section. Only these enter the
+/// restart digest, so an operator upgrade that adds a key with its default value restarts no node.
 fn non_default_lines(text: &str, defaults: &str) -> String {
     fn lines(text: &str) -> impl Iterator<Item = (&str, &str)> {
         let mut section = "";
@@ -156,7 +166,8 @@ fn non_default_lines(text: &str, defaults: &str) -> String {
     decided.map(|(section, line)| format!("{section} {line}\n")).collect()
 }
 
-/// A text that its reader reads as something else is a fault of ours or a trick of the manifest's: it goes nowhere.
+/// Fails unless `read`, the result of parsing a rendered file, equals the value `written`. A difference means a bug, or
+/// an injection attempt in a manifest.
 fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl std::fmt::Display>) -> Outcome<()> {
     let fault = |why: String| Hold::stalled(Reason::InvalidSpec, format!("{file} cannot be written: {why}"));
     match read {
@@ -166,7 +177,8 @@ fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl
     }
 }
 
-/// Completes the manifest's configuration with the node's placement, its consortium and the revocations.
+/// Completes the configuration from a Node's manifest with its addresses, ports and folders, the consortium's chain id
+/// and edition, and the revocations.
 fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()
@@ -206,7 +218,7 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList)
     Ok(config)
 }
 
-/// Which certificate serves RPC clients, and whose theirs are.
+/// Returns the TLS settings of a node's RPC port, or `None` if the port uses plain HTTP.
 fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
     let file = |name| endpoint.folders.configured(name);
     match endpoint.rpc_security {
@@ -221,7 +233,8 @@ fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
     }
 }
 
-/// The channel has TLS also where RPC has none, because FISCO's SDKs cannot do without.
+/// Returns the TLS settings of a node's channel port. That port always uses TLS, even if the RPC port does not, because
+/// FISCO's SDKs require it.
 fn channel_tls(endpoint: &Endpoint, names: ListenerFiles) -> ChannelTls {
     let file = |name| Some(endpoint.folders.configured(name));
     ChannelTls {
@@ -268,7 +281,7 @@ fn genesis_text(group: &GroupFacts) -> Outcome<String> {
     Ok(text)
 }
 
-/// A running node takes it over without a restart.
+/// Renders a `group.N.recovery` file, which a running node loads without a restart.
 fn recovery_text(file: &str, recovery: &Recovery) -> Outcome<String> {
     let text = render_recovery(recovery);
     verify_round_trip(file, recovery, parse_recovery(file, &text))?;

@@ -1,6 +1,8 @@
-//! A permission's entries as manifests write them, and as the chain has them.
+//! Converts the entries of a group's read, send and deploy permissions between their form in manifests and their form
+//! on the chain.
 //!
-//! They differ in one thing. For send and deploy, `agency/NAME` stands for the agency's governance account as an administrator.
+//! The forms differ in one respect. For send and deploy, a manifest's `agency/NAME` stands for that agency's governance
+//! account as an administrator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +14,13 @@ use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError}
 use crate::name::AgencyName;
 use crate::status::abridge_list;
 
-/// The field with which each message about a declared permission begins.
+/// The path of the manifest field that declares permissions. Every message about a declared permission begins with it.
 pub const AGREED_FIELD: &str = "spec.agreed.permissions";
 
 /// The governance accounts of the namespace's Agencies.
 type Accounts = BTreeMap<AgencyName, Address>;
 
-/// Why entries cannot be used.
+/// The error for a permission entry in a manifest that is invalid or names an unknown agency.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     #[error("the governance account of Agency {agency} is not known yet; known agencies: {known}")]
@@ -27,6 +29,8 @@ pub enum EntryError {
     Invalid(#[from] PermissionError),
 }
 
+/// Converts a permission's entries from a manifest into their on-chain form. Fails if an entry is invalid, or needs the
+/// governance account of an agency that is not in `accounts`.
 pub fn resolve(
     permission: Permission,
     entries: &[impl AsRef<str>],
@@ -50,8 +54,11 @@ fn list<T>(agencies: &BTreeMap<AgencyName, T>) -> String {
     abridge_list(agencies.keys()).join(", ")
 }
 
-/// A note on the entries of read that look misspelt. It is no refusal: an agency of another operator may be unknown here, and an agency
-/// can issue certificates of its own.
+/// Returns a warning about entries of the read permission that name an unknown agency or certificate, and so may be
+/// misspelt.
+///
+/// This is not an error, because another operator's agency may be unknown here, and an agency can issue further
+/// certificates itself.
 pub fn unknown_readers<T>(entries: &[impl AsRef<str>], agencies: &BTreeMap<AgencyName, T>) -> Option<String> {
     let is_unknown = |grantee: &Grantee| match grantee {
         Grantee::Agency(agency) => !agencies.contains_key(agency.as_str()),
@@ -75,13 +82,14 @@ pub fn unknown_readers<T>(entries: &[impl AsRef<str>], agencies: &BTreeMap<Agenc
     })
 }
 
-/// The entries that a genesis gives.
+/// Iterates over the permissions that `spec.genesis.permissions` sets, each with its entries.
 pub fn of_genesis(spec: Option<&GenesisPermissions>) -> impl Iterator<Item = (Permission, &Vec<String>)> {
     let lists = spec.into_iter().flat_map(|spec| [&spec.read, &spec.send, &spec.deploy]);
     let named = Permission::ALL.into_iter().zip(lists);
     named.filter_map(|(permission, entries)| Some((permission, entries.as_ref()?)))
 }
 
+/// Converts a manifest's permission name into the node's type.
 pub const fn of_name(name: PermissionName) -> Permission {
     match name {
         PermissionName::Read => Permission::Read,
@@ -90,7 +98,8 @@ pub const fn of_name(name: PermissionName) -> Permission {
     }
 }
 
-/// All three permissions of a chain, with agencies by their names; none while nothing was ever said about any.
+/// Returns a chain's current read, send and deploy permissions for the Group's status, with known agencies shown by
+/// name. The list is empty if no permission was ever set.
 pub fn in_force(governance: &Governance, accounts: &Accounts) -> Vec<PermissionStatus> {
     let status = |name| {
         let permission = of_name(name);

@@ -1,8 +1,9 @@
-//! Kubernetes quantities, compared by value: `1000m` is `1`, `1Gi` is `1073741824`.
+//! Parses Kubernetes resource quantities and compares them by value. For example, `1000m` equals `1`, and `1Gi` equals
+//! `1073741824`.
 
 use std::cmp::Ordering;
 
-/// The exponents of decimal suffixes; nano is the finest there is.
+/// The decimal suffixes of Kubernetes quantities, each with its power of ten. Nano is the smallest unit.
 const DECIMAL: [(&str, i32); 10] = [
     ("n", -9),
     ("u", -6),
@@ -15,12 +16,13 @@ const DECIMAL: [(&str, i32); 10] = [
     ("P", 15),
     ("E", 18),
 ];
-/// The powers of 1024 of binary suffixes.
+/// The binary suffixes of Kubernetes quantities, each with its power of 1024.
 const BINARY: [(&str, u32); 6] = [("Ki", 1), ("Mi", 2), ("Gi", 3), ("Ti", 4), ("Pi", 5), ("Ei", 6)];
-/// Digits of a number that can be compared without overflow.
+/// The maximum length of a quantity's numeric part, which guards against overflow.
 const DIGITS_MAX: usize = 18;
 
-/// The value of a quantity in thousand-millionths, rounded up as the API server does; none when the text is no quantity.
+/// Parses a Kubernetes quantity into units of 10⁻⁹, rounding up as the API server does. Returns `None` if the text is
+/// malformed or too large.
 pub fn nanos(text: &str) -> Option<i128> {
     let (negative, text) = match text.strip_prefix('-') {
         Some(rest) => (true, rest),
@@ -54,7 +56,7 @@ fn decimal_exponent(suffix: &str) -> Option<i32> {
         .filter(|exponent| (-30..=30).contains(exponent))
 }
 
-/// `value · 10^exponent`, rounded up.
+/// Returns `value · 10^exponent` rounded up, or `None` on overflow.
 fn scaled(value: i128, exponent: i32) -> Option<i128> {
     let power = 10_i128.checked_pow(exponent.unsigned_abs())?;
     if exponent < 0 {
@@ -64,12 +66,12 @@ fn scaled(value: i128, exponent: i32) -> Option<i128> {
     }
 }
 
-/// How two quantities compare; none when either is no quantity.
+/// Compares two Kubernetes quantities by value. Returns `None` if either is malformed.
 pub fn compare(one: &str, other: &str) -> Option<Ordering> {
     Some(nanos(one)?.cmp(&nanos(other)?))
 }
 
-/// Whether two texts are the same quantity to an API server, which rounds those of resources up to thousandths.
+/// Returns whether two resource quantities are equal after rounding up to thousandths, as the API server does.
 pub fn is_same(one: &str, other: &str) -> bool {
     let thousandths =
         |text| nanos(text).map(|nanos| nanos.div_euclid(1_000_000) + i128::from(nanos.rem_euclid(1_000_000) != 0));

@@ -12,15 +12,18 @@ use crate::pki::PrivateKey;
 use crate::suite;
 use crate::transaction::SignError;
 
-/// The digest that is signed in this edition. It also identifies the recovery.
+/// Returns the digest of a recovery document under the edition's hash function. Committee members sign this digest, and
+/// it also identifies the recovery.
 pub fn digest(recovery: &Recovery, cryptography: Cryptography) -> B256 {
     recovery.digest(suite::of(cryptography).hash_fn())
 }
 
-/// Adds the signature of an account. It is deterministic (RFC 6979): signing again adds nothing.
+/// Signs a recovery document with an account key, and adds the signature to it. Signing is deterministic (RFC 6979), so
+/// signing again adds nothing.
 ///
 /// # Errors
-/// A key that is no account's.
+///
+/// Fails if `key` is not an account key.
 pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> {
     let wrong = || SignError::WrongKey(key.kind());
     let signature = key.sign_account(&digest(recovery, key.kind().cryptography()));
@@ -30,10 +33,11 @@ pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> 
     Ok(())
 }
 
-/// The accounts that signed the recovery, in a group of this edition.
+/// Returns the accounts that have signed a recovery document.
 ///
 /// # Errors
-/// A signature that no account can have made.
+///
+/// Fails if no account can be recovered from one of the signatures.
 pub fn signers(recovery: &Recovery, cryptography: Cryptography) -> Result<BTreeSet<Address>, RecoveryRefusal> {
     let suite = suite::of(cryptography);
     let digest = digest(recovery, cryptography);

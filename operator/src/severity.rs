@@ -1,18 +1,19 @@
-//! The one judgement of a condition. `doctor` and `why` derive findings from it, so that neither can contradict a status.
+//! Classifies status conditions as healthy, a warning or a problem. The commands `doctor` and `why` both use this, so
+//! that their findings cannot contradict a status.
 
 use crate::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 
-/// The gravity of a condition that is not healthy, the gravest first.
+/// The severity of a condition that is not healthy. More severe values sort first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Concern {
-    /// Something does not work, or waits.
+    /// Something does not work or is blocked.
     Problem,
-    /// The object works, with a risk or with something that cannot be seen from here.
+    /// The object works, but is at risk or cannot be fully observed.
     Warning,
 }
 
 impl ConditionType {
-    /// The status that it has when all is healthy.
+    /// Returns the status (`True` or `False`) that a condition of this type has on a healthy object.
     pub const fn when_healthy(self) -> ConditionStatus {
         match self {
             Self::Ready | Self::InSync | Self::CertificatesValid => ConditionStatus::True,
@@ -22,10 +23,11 @@ impl ConditionType {
 }
 
 impl Condition {
-    /// `None` if it is healthy. An external node is not observed from here, so its unknown conditions are healthy.
+    /// Returns the severity of the condition, or `None` if it is healthy. An external node is not observed from this
+    /// namespace, so its unknown conditions count as healthy.
     pub fn concern(&self, is_external: bool) -> Option<Concern> {
         use Reason::{NoFaultTolerated, PartlyApplied, SealersDown, SealersShareMachine, SealersShareStore};
-        // A suspension is no fault. One that waits shows in `RestartPending`.
+        // A suspension is not a fault. If it is blocked, `RestartPending` shows that.
         if self.kind == ConditionType::Suspended || self.reason == Reason::Suspended {
             return None;
         }
@@ -39,11 +41,11 @@ impl Condition {
         match (self.kind, self.status) {
             (ConditionType::Ready | ConditionType::Stalled, _) => Some(Concern::Problem),
             (_, ConditionStatus::Unknown) => (!is_external).then_some(Concern::Warning),
-            // Without `Ready=False`, only votes are on their way.
+            // Unless `Ready` is false too, `Reconciling` means only that votes are pending.
             (ConditionType::Reconciling | ConditionType::WellKnownKey | ConditionType::Disturbed, _) => {
                 Some(Concern::Warning)
             }
-            // A group that is too small to spare a sealer may be meant so.
+            // A group may deliberately be too small to tolerate a fault.
             (ConditionType::QuorumAtRisk, _) if self.reason == NoFaultTolerated => Some(Concern::Warning),
             _ => Some(Concern::Problem),
         }
@@ -51,7 +53,8 @@ impl Condition {
 }
 
 impl ObjectStatus {
-    /// The conditions that are not healthy, the gravest first. Of several with one message only the first counts.
+    /// Returns the object's unhealthy conditions with their severities, the most severe first. Conditions that repeat
+    /// an earlier message are omitted.
     pub fn concerns(&self, is_external: bool) -> Vec<(Concern, &Condition)> {
         let conditions = self.conditions.iter();
         let mut all: Vec<_> = conditions

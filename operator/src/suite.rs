@@ -1,9 +1,10 @@
-//! The one place where an edition becomes the suite that hashes, signs and verifies for it.
+//! Maps an edition (standard or SM) to its implementation of hashing, signing and verification. No other module of this
+//! crate makes that choice.
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_types::genesis::Cryptography;
 
-/// The suite of an edition.
+/// Returns the hash and signature algorithms of an edition.
 pub const fn of(cryptography: Cryptography) -> &'static dyn Suite {
     match cryptography {
         Cryptography::Standard => &StandardSuite,

@@ -1,5 +1,5 @@
-//! Transactions in FISCO's own format (docs/transactions.md), which the accounts of both editions sign: what differs between them, the key
-//! and its suite know (ADR 0027).
+//! Builds and signs transactions in FISCO's format (docs/transactions.md). The format works in both editions, and the
+//! key determines the hash and signature algorithms (ADR 0027).
 
 use alloy_primitives::{Bytes, TxKind, U256, hex};
 use althing_crypto::{AccountSignature, Signer};
@@ -11,16 +11,16 @@ use crate::suite;
 /// The number of blocks for which a transaction stays valid: the most that a group produces in ten seconds. After that it must be signed
 /// again.
 pub const VALID_BLOCKS: u64 = 100;
-/// A nominal gas value. The group's limit per transaction applies instead.
+/// The nominal value of a transaction's gas field. The group's gas limit per transaction applies instead.
 const GAS: u64 = 30_000_000;
 
-/// Which chain a transaction is for, and how far it was when that was decided.
+/// The chain that a transaction is meant for, and that chain's height when the transaction was planned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChainTarget {
     /// The consortium's chain id.
     pub chain_id: u64,
     pub group: GroupId,
-    /// The newest block that was seen.
+    /// The number of the newest known block, from which the transaction's expiry is computed.
     pub height: u64,
 }
 
@@ -28,32 +28,36 @@ pub struct ChainTarget {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnsignedTransaction {
     pub chain: ChainTarget,
-    /// Which account or contract.
+    /// The address of the account or contract to call.
     pub to: Address,
     /// The call data; empty for a zero-value transfer.
     pub input: Bytes,
 }
 
-/// Why a message cannot be signed.
+/// The error for a transaction or recovery document that cannot be signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignError {
-    /// Not a key of an account.
+    /// The key is of the given kind, which is not an account key.
     #[error("the key is not an account key: {0}; a governance key signs transactions")]
     WrongKey(crate::plan::KeyKind),
 }
 
+/// A signed transaction that is ready to submit, with its hash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedTransaction {
-    /// For `sendRawTransaction`, in hex.
+    /// The encoded transaction in hex with a `0x` prefix, as `sendRawTransaction` takes it.
     pub raw: String,
     pub hash: B256,
 }
 
-/// Signs a message. The randomid is made of the message and the signature is deterministic (RFC 6979), so the same message is the same
-/// transaction, and sending it again is harmless.
+/// Signs a transaction with an account key.
+///
+/// Its `randomid` (FISCO's replacement for the nonce) is derived from the content, and the signature is deterministic
+/// (RFC 6979). The same input therefore gives the same transaction, and sending it again is harmless.
 ///
 /// # Errors
-/// A key that is no account's.
+///
+/// Fails if `key` is not an account key.
 pub fn sign(key: &PrivateKey, message: &UnsignedTransaction) -> Result<SignedTransaction, SignError> {
     let hash = suite::of(key.kind().cryptography()).hash_fn();
     let ChainTarget {

@@ -1,5 +1,8 @@
-//! Attestations: an agency's signature over its public facts. They are verified whenever an object is read, so that write access to a Git
-//! repository is not enough to swap an account or an address (spec/governance.md 3).
+//! Plans and verifies attestations. An attestation is an agency's signature over its public data (its *facts*), with a
+//! sequence number that increases when the facts change.
+//!
+//! Attestations are verified whenever an object is read, so that write access to a Git repository is not enough to swap
+//! an account or an address (spec/governance.md 3). They reach other agencies along this path:
 //!
 //! ```text
 //! own facts ─▶ Statement ─▶ order ─▶ (an edge signs) ─▶ record ─▶ status ─▶ bundle ─▶ spec.external ─▶ check
@@ -18,28 +21,31 @@ use crate::pki::signature;
 use crate::plan::{AttestationOrder, AttestationRecord, Attestations, Identity, PublicKey, UnsignedStatement};
 use crate::status::Reason;
 
-/// Separates attestations from everything else an agency's key signs.
+/// The domain separation tag, which distinguishes attestations from everything else that an agency's key signs.
 const TAG: &str = "althing/attestation/v1";
-/// The name of the fact that holds a group's checkpoint.
+/// The field name under which a group's checkpoint appears in a signed statement.
 const CHECKPOINT: &str = "checkpoint";
-/// Where an external object carries its attestation.
+/// The path of the manifest field that holds the attestation of an external Agency or Node.
 pub const FIELD: &str = "spec.external.attestation";
 
-/// The signed content: the tag, the object's kind and name, the sequence, and each fact by field, with absent facts marked. Facts are
-/// trimmed, because an editor may append a newline to a certificate.
+/// The public data about one object that an agency signs in an attestation.
+///
+/// The signed bytes consist of a tag, the object's kind and name, the sequence number, and each field with its value or
+/// a marker for its absence. Values are trimmed, because an editor may append a newline to a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statement<'a> {
-    /// The kind of the object.
+    /// The kind of object that the statement is about, such as `Agency` or `Node`.
     pub kind: &'static str,
     pub name: &'a str,
-    /// The facts: field and value.
+    /// The signed data as pairs of field name and value. `None` means that the field is absent.
     pub facts: Vec<(&'static str, Option<&'a str>)>,
-    /// Which of them are what an agency's nodes say.
+    /// The report of which certificates the agency's nodes trust and present, if `facts` includes one.
     pub trust: Option<&'a AgencyTrust>,
 }
 
 impl<'a> Statement<'a> {
-    /// An agency's facts about itself.
+    /// Builds the statement that an agency signs about itself: its certificate, signing request, governance account and
+    /// trusted certificates.
     pub fn agency(name: &'a str, consortium: &'a str, external: &'a ExternalAgency) -> Self {
         let mut facts = vec![
             ("consortium", Some(consortium)),
@@ -62,7 +68,7 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// An agency's facts about one of its nodes.
+    /// Builds the statement that an agency signs about one of its nodes: its nodeID, address and certificate.
     pub fn node(name: &'a str, agency: &'a str, external: &'a ExternalNode) -> Self {
         Self {
             kind: "Node",
@@ -77,7 +83,8 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// The genesis an agency computed for a group. The hash covers chain, number and everything else of the group.
+    /// Builds the statement with the genesis hash that an agency has computed for a group. The hash covers the chain
+    /// id, the group number and the rest of the genesis.
     pub fn genesis(group: &'a str, hash: &'a str) -> Self {
         Self {
             kind: "Group",
@@ -87,13 +94,15 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// Adds the checkpoint that an agency offers to the statement of its genesis.
+    /// Adds the text of the checkpoint that the agency offers to its partners to a statement about a genesis hash.
+    /// `None` adds nothing.
     pub fn with_checkpoint(mut self, checkpoint: Option<&'a str>) -> Self {
         self.facts.extend(checkpoint.map(|text| (CHECKPOINT, Some(text))));
         self
     }
 
-    /// The statement of an agency's requests to a group; `text` is [`requests_text`].
+    /// Builds the statement with the roles and the committee seat that an agency requests in a group. `text` comes from
+    /// [`requests_text`].
     pub fn requests(group: &'a str, text: &'a str) -> Self {
         Self {
             // Both strings are part of the signed bytes, so they differ from the name of the field.
@@ -104,7 +113,7 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// `Kind/name`, the entry of a record.
+    /// Returns `Kind/name`, the key under which the attestation of this statement is stored.
     pub fn object(&self) -> String {
         format!("{}/{}", self.kind, self.name)
     }
@@ -122,7 +131,8 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// Identifies the facts regardless of the sequence. The preimage is never a signed message, because a real sequence is numeric.
+    /// Returns a hash that identifies the statement's content, regardless of the sequence number. The hashed bytes
+    /// never equal a signed message, because they have a word in place of that number.
     pub fn fingerprint(&self) -> B256 {
         keccak256(self.message("facts"))
     }
@@ -146,23 +156,29 @@ impl<'a> Statement<'a> {
     }
 }
 
-/// Requests as they are signed: JSON with the fields in the order in which a manifest's schema has them.
+/// Serialises an agency's requested node roles and committee seat for signing. The result is JSON, with the fields in
+/// the order of the manifest's schema.
 pub fn requests_text(members: &[AgreedMember], seat: Option<RequestedSeat>) -> String {
-    // Names, numbers and words only: there is nothing that JSON could not hold.
+    // Serialisation cannot fail, because the values are only strings and numbers.
     serde_json::to_string(&(members, seat)).unwrap_or_default()
 }
 
-/// The newest attestation of an object that is known, and the agency key that has to have made it.
+/// The existing knowledge against which an attestation is verified: the agency's public key and the newest accepted
+/// attestation of the same object.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Baseline<'a> {
-    /// The key, when there is a certificate of it.
+    /// The agency's public key, or `None` if no certificate of the agency is known.
     pub key: Option<PublicKey>,
-    /// The newest attestation that was accepted.
+    /// The newest attestation of the object that was accepted earlier. A lower sequence number is refused.
     pub newest: Option<&'a Attestation>,
 }
 
-/// Checks the attestation that an object carries: it must be there, be the agency's, and neither be older than the newest one
-/// nor have its number for other facts.
+/// Verifies that `found` is a valid attestation of `statement`. `field` is its path in the manifest, for messages.
+///
+/// # Errors
+///
+/// Fails if the attestation is missing, is not signed by the agency's key, is older than the newest accepted one, or
+/// reuses that one's sequence number for different data.
 pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>, before: Baseline<'_>) -> Outcome<()> {
     let object = statement.object();
     let Some(attestation) = found else {
@@ -192,7 +208,7 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
             let accepted = format!("{} or more; take a new bundle from the agency", newest.sequence);
             Err(wrong(".sequence", &found, &accepted))
         }
-        // The one that is known does not hold for these facts: the agency signed two things under one number.
+        // The known signature does not match this data, so the agency has signed two statements with one number.
         Some(newest) if attestation.sequence == newest.sequence && holds(newest).is_none() => {
             let found = format!("{}, which is known with other facts", attestation.sequence);
             let accepted = format!(
@@ -205,7 +221,8 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
     }
 }
 
-/// Checks the genesis hashes an agency signed, and that each document and checkpoint belongs to its hash.
+/// Verifies the genesis hashes that an agency has signed with `key`. Fails if a signature is invalid, or if an attached
+/// document or checkpoint does not belong to its hash.
 pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcome<()> {
     for (position, one) in signed.iter().enumerate() {
         let field = format!("spec.external.genesis[{position}]");
@@ -221,7 +238,7 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
             let field = format!("{}: {field}.checkpoint", statement.object());
             parse_checkpoint(&field, text, one.hash.parse().unwrap_or_default())?;
         }
-        // Without a key nothing held.
+        // `key` is `Some` here, because `check` fails without it.
         let hash = one.document.as_deref().zip(key);
         let hash = hash.map(|(document, key)| hash_of(key.kind().cryptography(), document));
         if let Some(hash) = hash.filter(|hash| hash.to_string() != one.hash) {
@@ -268,18 +285,20 @@ pub fn check_requests<'o>(
     Ok(())
 }
 
-/// Compares the existing attestations of a local key with the required ones.
+/// Determines which statements a local key must sign, by comparing the required statements with the key's stored
+/// attestations.
 #[derive(Clone, Debug)]
 pub struct AttestationPlanner {
     signer: Identity,
     before: Attestations,
     unsigned: Vec<UnsignedStatement>,
-    /// Set if the signer's key can have changed since the record was written.
+    /// The public key against which stored signatures are verified. It is set only if the signer's key may have been
+    /// replaced since they were made.
     key: Option<PublicKey>,
 }
 
 impl AttestationPlanner {
-    /// With the record that was found.
+    /// Creates a planner for `signer`. `record` is the JSON text of its stored attestations, if any.
     pub fn new(signer: Identity, record: Option<&str>) -> Self {
         Self {
             signer,
@@ -289,7 +308,8 @@ impl AttestationPlanner {
         }
     }
 
-    /// Has everything signed again whose signature is not by this key.
+    /// Makes the planner order a new signature wherever the stored one was not made by `key`. With `None`, stored
+    /// signatures are not verified.
     pub fn by_key(self, key: Option<PublicKey>) -> Self {
         Self { key, ..self }
     }
@@ -301,13 +321,16 @@ impl AttestationPlanner {
         })
     }
 
-    /// The latest attestation of an object.
+    /// Returns the latest stored attestation of `object`, which has the form `Kind/name`.
     pub fn last(&self, object: &str) -> Option<&AttestationRecord> {
         self.before.0.get(object)
     }
 
-    /// The attestation of these facts; ordered when there is none. `remembered` is what the object's status says of the one
-    /// before: a record that is lost does not make sequences begin again.
+    /// Returns the stored attestation of `statement`. If there is none, orders one with the next sequence number and
+    /// returns `None`.
+    ///
+    /// `remembered` is the previous attestation from the object's status. It keeps the sequence from restarting if the
+    /// stored attestations are lost.
     pub fn attest(&mut self, statement: &Statement<'_>, remembered: Option<&Attestation>) -> Option<Attestation> {
         let before = self.last(&statement.object());
         if let Some(signed) = before.filter(|signed| signed.facts == statement.fingerprint())
@@ -324,7 +347,8 @@ impl AttestationPlanner {
         None
     }
 
-    /// The signature over a list that has a number of its own; ordered when there is none.
+    /// Returns the stored signature over `message` in hex, or orders one and returns `None`. This is for documents that
+    /// carry their own sequence number: revocation lists and bundles.
     pub fn sign(&mut self, object: String, sequence: i64, message: Vec<u8>) -> Option<String> {
         let facts = keccak256(&message);
         if let Some(signed) = self.before.0.get(&object).filter(|signed| signed.facts == facts)
@@ -343,7 +367,8 @@ impl AttestationPlanner {
         None
     }
 
-    /// Takes note of a signature of this key that the record does not have, so that the object is signed again with a higher number.
+    /// Takes note of an attestation by this key that was seen elsewhere. If the stored attestations are behind it, as
+    /// after a restore, the object is signed again with a higher sequence number.
     pub fn continue_after(&mut self, object: String, seen: &Attestation) {
         let is_known = |last: &AttestationRecord| last.sequence > seen.sequence || last.attestation() == *seen;
         if !self.last(&object).is_some_and(is_known) {
@@ -358,12 +383,12 @@ impl AttestationPlanner {
         }
     }
 
-    /// Whether nothing has been ordered so far.
+    /// Returns whether every statement requested so far already has a signature.
     pub const fn is_complete(&self) -> bool {
         self.unsigned.is_empty()
     }
 
-    /// The order for the missing signatures; `None` if everything is signed.
+    /// Returns the instruction for the edge to create the missing signatures, or `None` if everything is signed.
     pub fn order(self) -> Option<AttestationOrder> {
         (!self.unsigned.is_empty()).then_some(AttestationOrder {
             signer: self.signer,

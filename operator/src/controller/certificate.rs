@@ -1,4 +1,4 @@
-//! Certificates over keys that exist: issue, renew, keep.
+//! Decides whether the certificate for an existing key must be issued, must be renewed, or can be kept.
 
 use althing_types::NodeId;
 use jiff::{SignedDuration, Timestamp};
@@ -8,25 +8,25 @@ use crate::pki::{CertificateFacts, Profile, inspect, renewal};
 use crate::plan::{CertificateOrder, Identity, IssueReason};
 use crate::status::Reason;
 
-/// How much earlier than now a certificate begins, for clocks that lag.
+/// The time by which a new certificate is backdated, so that machines with a slow clock accept it.
 const CLOCK_LAG: SignedDuration = SignedDuration::from_mins(5);
 
-/// A certificate that should exist.
+/// The description of a certificate that should exist, for comparison with the stored one.
 #[derive(Clone, Debug)]
 pub struct DesiredCertificate<'a> {
     pub subject: Identity,
     /// The subject's public key.
     pub public_key: NodeId,
     pub issuer: Identity,
-    /// The issuer's certificate; none when the subject signs itself.
+    /// The issuer's certificate, or `None` for a self-signed certificate.
     pub issuer_certificate: Option<&'a Certificate>,
     pub profile: Profile,
     /// The subject's common name.
     pub common_name: String,
     pub dns_names: Vec<String>,
-    /// How long it should hold.
+    /// The lifetime of a newly issued certificate. It is cut short if the issuer's certificate expires earlier.
     pub validity: SignedDuration,
-    /// The subject's request, when its key is elsewhere.
+    /// The subject's certificate signing request in PEM, if its private key is not in this namespace.
     pub request: Option<String>,
 }
 
@@ -37,17 +37,18 @@ pub struct Issuer<'a> {
     pub certificate: &'a Certificate,
 }
 
-/// A certificate that was read.
+/// An X.509 certificate, both as PEM text and parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
-    /// As it was found if that is one plain block; otherwise the first certificate alone, so that nodes trust no further one.
+    /// The certificate as a single PEM block. Any further certificates in the input are dropped, so that nodes do not
+    /// trust them.
     pub pem: String,
     /// The parsed fields of the certificate.
     pub facts: CertificateFacts,
 }
 
 impl Certificate {
-    /// Reads one.
+    /// Parses the first certificate in a PEM text. Fails if there is none or it is malformed.
     pub fn read(pem: &str) -> Result<Self, inspect::InspectError> {
         let facts = inspect::first(pem)?;
         let first = althing_key_files::certificates(pem.as_bytes()).unwrap_or_default();
@@ -58,14 +59,21 @@ impl Certificate {
         Ok(Self { pem, facts })
     }
 
-    /// Whether the identity's key is here, and is the one that this certificate is over. Only then can it sign under it.
+    /// Returns whether `identity` has a private key in this namespace that matches this certificate. Only then can it
+    /// sign as the certificate's subject.
     pub fn has_key(&self, ctx: &Context<'_>, identity: &Identity) -> bool {
         let key = ctx.identity(identity).and_then(|found| found.key.public()?.point());
         key.is_some() && key == self.facts.point()
     }
 }
 
-/// The certificate as it is, when it is right; an order when there is none, it is due, or it says something else.
+/// Returns the subject's stored certificate if it is usable. Adds an entry to `orders` if the certificate is missing,
+/// is due for renewal or differs from `desired`.
+///
+/// # Errors
+///
+/// Returns `Hold::Pending` until a valid certificate exists, and `Hold::Stalled` if the stored one does not match a key
+/// that must never change.
 pub fn ensure(
     ctx: &Context<'_>,
     desired: &DesiredCertificate<'_>,
@@ -76,7 +84,7 @@ pub fn ensure(
         .and_then(|observed| observed.certificate.as_deref());
     let found = found.and_then(|pem| Certificate::read(pem).ok());
     let certifies_key = |certificate: &Certificate| certificate.facts.point() == Some(desired.public_key);
-    // A certificate over a key that was made anew is as none.
+    // If the key was legitimately replaced, ignore the certificate of the old key.
     let is_replaceable = desired.subject.kind().is_replaceable() || ctx.is_rekeyed_elsewhere(&desired.subject);
     let found = found.filter(|certificate| certifies_key(certificate) || !is_replaceable);
     if let Some(certificate) = &found
@@ -117,7 +125,7 @@ pub fn ensure(
             reason,
         });
     }
-    // A certificate that is only due stays in use, so that a renewal holds up nothing that depends on it.
+    // A certificate that is due for renewal stays in use, so that the renewal blocks nothing that depends on it.
     match (found, reason) {
         (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.facts.is_valid_at(ctx.now) => {
             Ok(certificate)
@@ -133,7 +141,8 @@ pub fn ensure(
     }
 }
 
-/// From a little before now for its life, but no longer than its issuer's certificate.
+/// Returns the start and end of validity for a certificate issued at `now`. The period is slightly backdated, and lies
+/// within that of the issuer's certificate. Fails if the issuer's certificate is not valid now.
 fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp, Timestamp)> {
     let whole = |at: Timestamp| Timestamp::from_second(at.as_second()).unwrap_or(at);
     let now = whole(now);
@@ -179,6 +188,6 @@ fn reason_to_issue(
     if now < facts.not_before {
         return Some(IssueReason::NotYetValid);
     }
-    // A renewal that gains no time is none: the issuer must be renewed first.
+    // Skip a renewal that would not extend the validity. The issuer must be renewed first.
     (renewal::is_due(facts, now) && not_after > facts.not_after).then_some(IssueReason::Renewal)
 }

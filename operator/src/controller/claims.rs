@@ -1,4 +1,7 @@
-//! An agency's signature proves that it states a fact, not that the account or the Node is its own. Every reader of foreign facts asks here.
+//! Prevents an external agency from claiming another agency's governance account or Node.
+//!
+//! An agency's signature proves that it made a statement, but not that the account or Node belongs to it. All code that
+//! accepts data from external agencies uses this check.
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::Address;
@@ -10,7 +13,7 @@ use crate::pki::{inspect, request};
 use crate::plan::Identity;
 use crate::status::ObjectRef;
 
-/// The things that another agency's facts call its own.
+/// The governance accounts and Node names that an external agency claims to own.
 #[derive(Clone, Debug)]
 pub struct Claims<'a> {
     pub agency: &'a str,
@@ -20,7 +23,7 @@ pub struct Claims<'a> {
 }
 
 impl<'a> Claims<'a> {
-    /// The claims of an Agency, without Nodes.
+    /// Collects the governance accounts that an Agency's `spec.external` claims. The result has no Nodes.
     pub fn of_agency(agency: &'a str, consortium: &'a str, external: &ExternalAgency) -> Self {
         Self {
             agency,
@@ -29,7 +32,7 @@ impl<'a> Claims<'a> {
         }
     }
 
-    /// The claim of one Node.
+    /// Creates the claim that the Node named `node` belongs to `agency`.
     pub fn of_node(agency: &'a str, node: &'a str) -> Self {
         Self {
             agency,
@@ -38,14 +41,16 @@ impl<'a> Claims<'a> {
         }
     }
 
-    /// Refuses an account or a Node that another agency has in these manifests, which carry their statuses.
+    /// Fails if a claimed account or Node belongs to another agency in `known`. The manifests must include their
+    /// statuses.
     pub fn check(&self, known: &NamespaceManifests) -> Outcome<()> {
         self.check_with(known, |_, agency| {
             agency.status.as_ref()?.governance_account.as_ref()?.parse().ok()
         })
     }
 
-    /// The same for the operator, which observes statuses and keys apart from the manifests.
+    /// Fails if a claimed account or Node belongs to another agency. Unlike `check`, this takes the established
+    /// accounts from the observed statuses and keys in `ctx`.
     pub(crate) fn check_observed(&self, ctx: &Context<'_>) -> Outcome<()> {
         self.check_with(ctx.manifests, |name, _| {
             let recorded = ctx.facts(&ObjectRef::Agency(name.clone()));
@@ -71,7 +76,8 @@ impl<'a> Claims<'a> {
                 return Err(Hold::field("spec.agency", found, &accepted));
             }
         }
-        // An established agency keeps its account. Of two newcomers with one account neither gets it: nothing tells which one lies.
+        // An established agency keeps its account. If two new agencies claim one account, both are refused, because
+        // either could be lying.
         let kept = known.agencies.get_key_value(self.agency);
         let kept = kept.and_then(|(name, agency)| established(name, agency));
         for (consortium, account) in self.accounts.iter().filter(|(_, it)| Some(*it) != kept) {
@@ -95,7 +101,8 @@ impl<'a> Claims<'a> {
     }
 }
 
-/// The account as it is stated, certified and requested. Honest facts name one.
+/// Returns the governance accounts named in an agency's manifest field, certificate and signing request. For an honest
+/// agency they are all equal.
 fn accounts_in(external: &ExternalAgency) -> Vec<Address> {
     let stated = external.governance_account.as_deref().and_then(|it| it.parse().ok());
     let certificate = external.certificate.as_deref();

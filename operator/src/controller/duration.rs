@@ -1,10 +1,11 @@
-//! Durations as manifests write them: `3s`, `300ms`, `87600h`, `1h30m`, `10d`.
+//! Parses the durations in manifests, such as `3s`, `300ms`, `87600h`, `1h30m` or `10d`.
 
 use jiff::SignedDuration;
 
 use super::{Hold, Outcome};
 
-/// Reads a duration of at least `from` and at most `to`; `field` is for the error.
+/// Parses a duration such as `1h30m`. Fails with a message that names `field` if the text is malformed or outside
+/// `from..=to`.
 pub fn parse(field: &str, text: &str, from: SignedDuration, to: SignedDuration) -> Outcome<SignedDuration> {
     let accepted = || format!("a duration from {from:#} to {to:#}, in whole ms, s, m, h or d");
     let duration = milliseconds(text).map(SignedDuration::from_millis);

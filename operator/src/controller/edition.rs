@@ -1,4 +1,5 @@
-//! Refuses material of another edition than its consortium's, with the same message for every source.
+//! Looks up a consortium's edition (standard or SM cryptography), and refuses keys, certificates and signing requests
+//! of the other edition with a uniform message.
 
 use althing_crds::v1alpha1::{Consortium, Cryptography as Declared};
 use althing_types::genesis::Cryptography;
@@ -9,7 +10,7 @@ use crate::pki::{CertificateFacts, Request};
 use crate::plan::{IdentityKind, KeyKind, KeyPurpose};
 use crate::status::Reason;
 
-/// The edition a Consortium declares. It never changes.
+/// Returns the edition in a Consortium's `spec.cryptography`, which is immutable.
 pub const fn declared(consortium: &Consortium) -> Cryptography {
     match consortium.spec.cryptography {
         Declared::Standard => Cryptography::Standard,
@@ -18,25 +19,26 @@ pub const fn declared(consortium: &Consortium) -> Cryptography {
 }
 
 impl NamespaceManifests {
-    /// The edition of a consortium, as soon as its manifest is there, whatever else is wrong with it.
+    /// Returns the edition of the named Consortium, even if the rest of its spec is invalid. Returns `None` if it does
+    /// not exist.
     pub fn edition(&self, consortium: &str) -> Option<Cryptography> {
         self.consortiums.get(consortium).map(declared)
     }
 
-    /// The edition of an agency's consortium, as soon as both manifests are there.
+    /// Returns the edition of an agency's consortium, or `None` if the Agency or the Consortium does not exist.
     pub fn edition_of_agency(&self, agency: &str) -> Option<Cryptography> {
         let agency = self.agencies.get(agency)?;
         self.edition(&agency.spec.consortium)
     }
 }
 
-/// The edition of the consortium that an object names; what is waited for while it is not there.
+/// Returns the edition of the named Consortium, or `Hold::Pending` if it does not exist yet.
 pub fn of_consortium(ctx: &Context<'_>, consortium: &str) -> Outcome<Cryptography> {
     let edition = ctx.manifests.edition(consortium);
     edition.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", consortium))
 }
 
-/// The edition of the agency that an object names; what is waited for while it is not there, or its consortium is not.
+/// Returns the edition of the named Agency, or `Hold::Pending` if the Agency or its Consortium does not exist yet.
 pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
     if !ctx.manifests.agencies.contains_key(agency) {
         return Err(Hold::missing("spec.agency", "Agency", agency));
@@ -45,7 +47,7 @@ pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
     edition.ok_or_else(|| Hold::not_ready("spec.agency", "Agency", agency))
 }
 
-/// Refuses a certificate over a key of the other edition.
+/// Fails if the certificate's key does not belong to `edition`. `what` names the certificate in the message.
 pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptography) -> Outcome<()> {
     let is_sm = |cryptography| cryptography == Some(Cryptography::Sm);
     if is_sm(facts.cryptography) == is_sm(Some(edition)) {
@@ -64,7 +66,8 @@ pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptogr
     }
 }
 
-/// Refuses a request over a key of the other edition.
+/// Fails if the key in a certificate signing request does not belong to `edition`. `what` names the request in the
+/// message.
 pub fn check_request(what: &str, request: &Request, edition: Cryptography) -> Outcome<()> {
     if request.cryptography == edition {
         Ok(())
@@ -82,7 +85,8 @@ pub fn check_request(what: &str, request: &Request, edition: Cryptography) -> Ou
     }
 }
 
-/// Refuses a key of the other edition, or of another purpose.
+/// Fails if `found` is not the kind of key that an identity of kind `whose` needs in `edition`. `what` names the key in
+/// the message.
 pub fn check_key(what: &str, found: KeyKind, whose: IdentityKind, edition: Cryptography) -> Outcome<()> {
     let accepted = whose.key(edition);
     if found == accepted {

@@ -1,4 +1,5 @@
-//! `spec.image` and `spec.suspend`, which a Node inherits from its Agency and its Consortium.
+//! Resolves `spec.image` and `spec.suspend`, which a Node inherits from its Agency and its Consortium, and checks
+//! images against the operator's allow list.
 
 use serde_json::Value;
 
@@ -7,14 +8,15 @@ use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
 use crate::status::ObjectRef;
 
-/// The two fields of one manifest.
+/// The values of `spec.image` and `spec.suspend` in one Node, Agency or Consortium.
 struct Layer<'a> {
     object: ObjectRef,
     image: Option<&'a String>,
     suspend: bool,
 }
 
-/// The object's own fields, then those that it inherits. An external object has none.
+/// Iterates over `spec.image` and `spec.suspend` of an object and then of its parents, in the order Node, Agency,
+/// Consortium. Yields nothing for an external object.
 fn layers<'a>(manifests: &'a NamespaceManifests, object: &ObjectRef) -> impl Iterator<Item = Layer<'a>> + use<'a> {
     let layer = |object: ObjectRef| {
         let (image, suspend, parent) = match &object {
@@ -43,23 +45,25 @@ fn layers<'a>(manifests: &'a NamespaceManifests, object: &ObjectRef) -> impl Ite
     std::iter::successors(layer(object.clone()), move |(_, parent)| layer(parent.clone()?)).map(|(layer, _)| layer)
 }
 
-/// The image that manifests name for a node.
+/// Returns a node's container image: the first `spec.image` that is set on the Node, its Agency or its Consortium.
 pub fn image<'a>(manifests: &'a NamespaceManifests, node: &NodeName) -> Option<&'a String> {
     layers(manifests, &ObjectRef::Node(node.clone())).find_map(|layer| layer.image)
 }
 
-/// The outermost object whose `spec.suspend` holds for this Node, Agency or Consortium.
+/// Returns the object whose `spec.suspend` suspends this Node, Agency or Consortium, or `None` if it is not suspended.
+/// If several set the field, returns the highest in the hierarchy.
 pub fn suspended_by(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<ObjectRef> {
     let asking = layers(manifests, object).filter(|layer| layer.suspend);
     asking.last().map(|layer| layer.object)
 }
 
-/// Whether the nodes and bridge agents of an agency are to be stopped.
+/// Returns whether `spec.suspend` of the Agency or its Consortium stops the agency's nodes and bridge agents.
 pub fn suspends_agency(manifests: &NamespaceManifests, agency: &AgencyName) -> bool {
     suspended_by(manifests, &ObjectRef::Agency(agency.clone())).is_some()
 }
 
-/// An image reads the node's key, which the writer of a manifest may have no right to.
+/// Fails unless `allowed` is empty or has a pattern that matches `image`. A trailing `*` matches any suffix. Images are
+/// restricted because they can read the node's key, which the manifest's author may have no right to read.
 pub(super) fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
     let matches = |pattern: &String| {
         pattern
@@ -76,8 +80,11 @@ pub(super) fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
     Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
 }
 
-/// Refuses a new image on the Agency or Consortium that names it, so that its accepted spec stays in force and its nodes are cared for.
-/// An image that was accepted and is no longer allowed holds only the nodes, which still get their renewals.
+/// Fails if the `spec.image` of an Agency or Consortium was changed to an image that is not allowed. Its last accepted
+/// spec then stays in force, and its nodes are still managed.
+///
+/// An image that was accepted earlier passes even if it is no longer allowed. It blocks only the nodes, whose
+/// certificates are still renewed.
 pub fn check_new_image(ctx: &Context<'_>, object: &ObjectRef) -> Outcome<()> {
     let image = layers(ctx.manifests, object).next().and_then(|layer| layer.image);
     let Some((image, endpoint)) = image.zip(ctx.placement.values().next()) else {

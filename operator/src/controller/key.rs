@@ -1,4 +1,7 @@
-//! Keys are made once (spec/safety.md 1), on the curve that they have in the consortium's edition.
+//! Decides when a private key is generated.
+//!
+//! A key is generated only once (spec/safety.md 1), on the curve that the consortium's edition requires. If a key is
+//! missing but there is evidence that it has existed, its object is stalled until the key is restored.
 
 use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_types::genesis::Cryptography;
@@ -11,9 +14,9 @@ use crate::status::Reason;
 /// Evidence that a key has existed. Such a key is never generated again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyEvidence<R> {
-    /// A description of the evidence; `None` if there is none.
+    /// A description of something that proves the key has existed, such as a certificate that it issued.
     pub found: Option<String>,
-    /// The public half that was recorded, if it was.
+    /// The public key or address that was recorded earlier, if any. The stored key must match it.
     pub recorded: Option<R>,
 }
 
@@ -26,8 +29,13 @@ impl<R> Default for KeyEvidence<R> {
     }
 }
 
-/// Returns the public key of an identity, or orders the key if there is no evidence that it ever existed. While the edition is unknown, an
-/// existing key is accepted and none is generated.
+/// Returns the public key of an identity, or orders the key if there is no evidence that it ever existed. While the
+/// edition is unknown, an existing key is accepted and none is generated.
+///
+/// # Errors
+///
+/// Returns `Hold::Pending` until the key is generated, and `Hold::Stalled` if it is lost, unreadable or not the
+/// recorded one.
 pub fn identity(
     ctx: &Context<'_>,
     identity: &Identity,
@@ -38,7 +46,12 @@ pub fn identity(
     ensure(ctx, identity, edition, evidence, PublicKey::point, orders)
 }
 
-/// The same of an account: its address.
+/// Returns the address of an account key, or orders the key if there is no evidence that it ever existed.
+///
+/// # Errors
+///
+/// Returns `Hold::Pending` until the key is generated, and `Hold::Stalled` if it is lost, unreadable or not the
+/// recorded one.
 pub fn account(
     ctx: &Context<'_>,
     identity: &Identity,
@@ -49,8 +62,12 @@ pub fn account(
     ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
 }
 
-/// Whether manifests from Git have reached an empty namespace before its backup. A restore writes the keys of authorities last. Those may also
-/// come from a vault, so they count only beside something that the operator has made.
+/// Returns whether key generation must wait for a restore: a Consortium is annotated as having a backup, but the
+/// namespace has no key of a certificate authority. This happens when manifests from Git reach an empty namespace
+/// first.
+///
+/// A restore writes the authorities' keys last. Such a key may also come from a vault, so it counts only if the
+/// operator generated it or another key of the same agency.
 fn awaits_restore(ctx: &Context<'_>) -> bool {
     let consortiums = &ctx.manifests.consortiums;
     let is_own = |identity: &Identity| match identity {

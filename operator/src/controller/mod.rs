@@ -1,8 +1,11 @@
-//! The pure parts of the controllers: validate turns a spec and observations into checked values; plan turns those into steps, files,
-//! processes and facts.
+//! Validation and planning for each kind of manifest, without any I/O.
 //!
-//! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing dependency makes an
-//! object wait ([`Hold::Pending`]); only its own spec or a lost key stalls it ([`Hold::Stalled`]).
+//! Each kind has a submodule with two steps. `validate` parses a spec into checked values. `plan` turns those into
+//! *orders* (keys, certificates and signatures for the edge to create) and *facts* (the results on which dependent
+//! objects build). The other submodules have rules that several kinds share.
+//!
+//! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing
+//! dependency makes an object wait ([`Hold::Pending`]); only its own spec or a lost key stalls it ([`Hold::Stalled`]).
 
 pub mod agency;
 pub mod attestation;
@@ -27,30 +30,32 @@ use crate::name::ConsortiumName;
 use crate::plan::{Identity, Observed, ObservedIdentity, Placement};
 use crate::status::{ObjectRef, Obstacle, Progress, Reason, StatusFacts};
 
-/// The input of every controller.
+/// The input for planning one namespace: its manifests, its observed state, the nodes' addresses and the current time.
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
-    /// The objects of the namespace.
+    /// The manifests of all objects in the namespace.
     pub manifests: &'a NamespaceManifests,
     pub observed: &'a Observed,
-    /// The endpoints of the own nodes.
+    /// The addresses, ports and folders assigned to each local node.
     pub placement: &'a Placement,
-    /// The time.
+    /// The current time. It is passed in because planning never reads a clock.
     pub now: Timestamp,
 }
 
 impl<'a> Context<'a> {
+    /// Returns the public key, certificate and other material that was observed for an identity, if any.
     pub fn identity(&self, identity: &Identity) -> Option<&'a ObservedIdentity> {
         self.observed.identities.get(identity)
     }
 
-    /// Whether an authority's key is in a TLS Secret, whose issuer may replace it. Every other key is made once (ADR 0092).
+    /// Returns whether the identity is a certificate authority whose key is in a TLS Secret, where an outside issuer
+    /// such as cert-manager may replace it. Every other key is generated once (ADR 0092).
     pub fn is_rekeyed_elsewhere(&self, identity: &Identity) -> bool {
         matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_))
             && self.identity(identity).is_some_and(|found| found.is_tls_pair)
     }
 
-    /// The facts written last about an object.
+    /// Returns the data in the object's most recently written status, or `None` if it has no status.
     pub fn facts(&self, object: &ObjectRef) -> Option<&'a StatusFacts> {
         self.observed
             .statuses
@@ -60,38 +65,42 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Why an object does not go on now.
+/// The reason why the planning of an object cannot proceed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Hold {
-    /// It goes on by itself when something is there.
+    /// The object is waiting for something, such as a key or another object, and proceeds automatically once that
+    /// exists.
     Pending(Obstacle),
-    /// A person must change something.
+    /// The object cannot proceed until a user corrects its spec or restores its key.
     Stalled(Obstacle),
 }
 
 impl Hold {
-    /// It waits.
+    /// Creates a `Hold::Pending`, for an object that proceeds automatically once the cause is gone.
     pub fn pending(reason: Reason, message: impl Into<String>) -> Self {
         Self::Pending(Obstacle::new(reason, message))
     }
 
+    /// Creates a `Hold::Stalled`, for a problem that a user must fix.
     pub fn stalled(reason: Reason, message: impl Into<String>) -> Self {
         Self::Stalled(Obstacle::new(reason, message))
     }
 
-    /// The object that `field` refers to does not exist yet.
+    /// Creates a `Hold::Pending` which says that the object that `field` refers to does not exist yet.
     fn missing(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
         let text = format!("{field}: {kind} {name} is not in this namespace yet");
         Self::pending(Reason::ReferenceMissing, text)
     }
 
-    /// The object that `field` refers to is not ready; its own status gives the reason.
+    /// Creates a `Hold::Pending` which says that the object that `field` refers to is not ready. That object's status
+    /// gives the reason.
     fn not_ready(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
         let text = format!("{field}: {kind} {name} is not ready");
         Self::pending(Reason::DependencyNotReady, text)
     }
 
-    /// A field of the spec is wrong.
+    /// Creates a `Hold::Stalled` for an invalid field of a spec. The message names the field, the value found and the
+    /// values accepted.
     pub fn field(field: &str, found: impl std::fmt::Display, accepted: &str) -> Self {
         Self::stalled(
             Reason::InvalidSpec,
@@ -99,7 +108,7 @@ impl Hold {
         )
     }
 
-    /// The progress it amounts to.
+    /// Converts the reason into the state that the object's status reports: `Reconciling` or `Stalled`.
     pub fn progress(self) -> Progress {
         match self {
             Self::Pending(obstacle) => Progress::Reconciling(obstacle),
@@ -108,10 +117,10 @@ impl Hold {
     }
 }
 
-/// A value, or why there is none now.
+/// The result of a planning step: a value, or the reason why the object must wait or is stalled.
 pub type Outcome<T> = Result<T, Hold>;
 
-/// `spec.consortium` of an Agency or a Group.
+/// Parses `spec.consortium` of an Agency or a Group as a name.
 fn consortium_named(text: &str) -> Outcome<ConsortiumName> {
     ConsortiumName::new(text).map_err(|error| {
         Hold::field(
@@ -122,7 +131,7 @@ fn consortium_named(text: &str) -> Outcome<ConsortiumName> {
     })
 }
 
-/// The progress of a finished or held object.
+/// Returns the state to report for a planning result: `Ready` on success, and otherwise `Reconciling` or `Stalled`.
 pub fn progress<T>(outcome: &Outcome<T>) -> Progress {
     match outcome {
         Ok(_) => Progress::Ready,

@@ -1,4 +1,5 @@
-//! A manifest's map of `section.key: value` → an INI text for the node's own reader.
+//! Renders a manifest's map of `section.key: value` settings as INI text, so that the node's own parser can validate
+//! it.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +9,14 @@ use althing_types::ini_file::{IniError, IniWriter};
 use crate::controller::{Hold, Outcome};
 use crate::status::Reason;
 
-/// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
+/// The maximum length of a setting's key. FISCO's longest key has 36 characters, and list entries append a dot and a
+/// number.
 const KEY_CHARACTERS_MAX: usize = 64;
 
-/// Writes the map in `field` with the typed writer. `section_of` returns the section of a `(section, key)` that may be set, and `refuse`
-/// the error for any other entry's field.
+/// Renders `settings`, the map in the manifest field `field`, as INI text.
+///
+/// `section_of` returns the section's name if a `(section, key)` pair may be set. For any other entry, `refuse` builds
+/// the error from the entry's field path.
 pub(super) fn ini_text(
     field: &str,
     settings: &BTreeMap<String, String>,
@@ -37,7 +41,8 @@ pub(super) fn ini_text(
     Ok(ini.finish())
 }
 
-/// The reader's error about the map in `field`. It names the entry, because the user never saw the text and its lines.
+/// Converts an INI parser error into an error about the settings map in the manifest field `field`. It names the map
+/// entry instead of a line, because the user never sees the INI text.
 pub(super) fn refusal(field: &str, error: ConfigError) -> Hold {
     let entry = |section: &str, key: &str| format!("{field}[\"{section}.{key}\"]");
     match error {

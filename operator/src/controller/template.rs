@@ -1,4 +1,5 @@
-//! `spec.template`: checked on each object, and inherited from Consortium to Agency to Node.
+//! Validates and merges `spec.template`, which customises the labels, annotations, scheduling and egress of generated
+//! Kubernetes objects. A Node inherits the templates of its Agency and its Consortium.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -9,7 +10,8 @@ use super::{Hold, Outcome};
 use crate::manifest::NamespaceManifests;
 use crate::status::ObjectRef;
 
-/// Keys that the operator or Kubernetes' controllers set, beside all of `althing.dev`.
+/// Label and annotation keys that a template may not use, because the operator or Kubernetes sets them. All keys under
+/// `althing.dev` are reserved too.
 const RESERVED: [&str; 7] = [
     "app.kubernetes.io/instance",
     "app.kubernetes.io/managed-by",
@@ -19,11 +21,12 @@ const RESERVED: [&str; 7] = [
     "kubectl.kubernetes.io/restartedAt",
     "statefulset.kubernetes.io/pod-name",
 ];
-/// Bytes of an annotation. Each is copied to about ten objects for every node.
+/// The maximum size of an annotation's value in a template. Each annotation is copied to about ten objects per node.
 const ANNOTATION_BYTES_MAX: usize = 1024;
 const NAME: &str = "up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
 
-/// The template of an object over those that it inherits. One that is refused adds nothing.
+/// Returns an object's effective `spec.template`: its own, merged over those of its parents. Invalid templates are
+/// skipped.
 pub fn inherited(manifests: &NamespaceManifests, object: &ObjectRef) -> Template {
     let lineage = manifests.lineage(object);
     let layers: Vec<_> = lineage.filter_map(|it| manifests.get(&it)?.template()).collect();
@@ -45,7 +48,8 @@ fn merge(base: Template, layer: Template) -> Template {
     }
 }
 
-/// Refuses values that the API server would refuse on every child, so that the accepted template stays in force instead.
+/// Validates a `spec.template` by the API server's rules. An invalid value would otherwise be rejected on every
+/// generated object, whereas failing here keeps the last accepted template in force.
 pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
     let Some(template) = template else { return Ok(()) };
     let maps = [
@@ -54,7 +58,7 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
         ("spec.template.annotations", &template.annotations, false),
     ];
     for (field, map, has_labels) in maps {
-        // The schema's limit, again: the record of an accepted spec has no schema.
+        // Repeat the schema's limit, because the API server does not validate the stored copy of an accepted spec.
         if map.len() > 32 {
             return Err(Hold::field(field, format!("{} entries", map.len()), "at most 32"));
         }
@@ -92,7 +96,8 @@ fn check_egress(egress: &Egress) -> Outcome<()> {
     }
 }
 
-/// As strict as the API server: no bits beyond the length, and no IPv4 written as IPv6.
+/// Returns whether `text` is a network in CIDR notation. Like the API server, this refuses bits beyond the prefix
+/// length and IPv4-mapped IPv6 addresses.
 fn is_network(text: &str) -> bool {
     let Some((address, length)) = text.split_once('/') else {
         return false;
@@ -118,7 +123,8 @@ fn check_toleration(toleration: &Toleration) -> Outcome<()> {
     toleration.key.iter().try_for_each(|key| check_key(field, key))
 }
 
-/// Source: Kubernetes, "Labels and Selectors", syntax and character set.
+/// Fails if `key` is not a valid label or annotation key, or is reserved. The syntax is from the Kubernetes page
+/// "Labels and Selectors", section "Syntax and character set".
 fn check_key(field: &str, key: &str) -> Outcome<()> {
     let (prefix, name) = key
         .split_once('/')

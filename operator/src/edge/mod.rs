@@ -28,27 +28,27 @@ use crate::status::{ObjectRef, ObjectStatus};
 
 /// Reads the current state of a namespace without changing it.
 pub trait Observe {
-    /// Why observing failed.
+    /// The error type for reading or changing the state of a namespace.
     type Error: std::error::Error + Send + Sync + 'static;
 
-    /// The public facts of one namespace: every identity, genesis, file, data folder, process and status it holds, whether or
-    /// not a manifest still names it.
+    /// Reads the public state of a namespace: every identity, genesis, file, data folder, process and status, whether
+    /// or not a manifest still names it.
     fn observe(&mut self, namespace: &Namespace) -> Result<Observed, Self::Error>;
 }
 
 /// Chooses where nodes listen and how they find each other.
 pub trait Place: Observe {
-    /// The endpoints of the own nodes of one namespace. All manifests are given because the namespaces of one machine share
-    /// its ports. Assigned endpoints are kept: an endpoint only moves when its manifest asks for it.
+    /// Assigns addresses and ports to the local nodes of a namespace. An assignment changes only if the node's manifest
+    /// asks for it. `all` has the manifests of every namespace, because those on one machine share its ports.
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, Self::Error>;
 }
 
 /// Carries out the steps of a plan.
 pub trait Apply: Observe {
-    /// Carries one step out completely or leaves everything as it was. Doing a step twice is harmless.
+    /// Applies one step of a plan, either completely or not at all. Applying a step twice is harmless.
     fn apply(&mut self, namespace: &Namespace, step: &Step, now: Timestamp) -> Result<(), Self::Error>;
 
-    /// Takes over the keys that Secrets among the manifests bring, where the edge has to do that itself.
+    /// Imports the private keys from the Secrets that accompany the manifests. The default implementation does nothing.
     fn take_keys(&mut self, _all: &Manifests, _manifests: &NamespaceManifests) -> Result<(), Self::Error> {
         Ok(())
     }
@@ -58,16 +58,17 @@ pub trait Apply: Observe {
         Ok(())
     }
 
-    /// Starts, restarts and stops the agents of bridges, where the edge has to do that itself. One that cannot start is no error: the
-    /// next observation names the cause.
+    /// Starts, restarts and stops bridge agents to match the plan. An agent that fails to start is not an error here,
+    /// because the next observation reports the cause. The default implementation does nothing.
     fn run_agents(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
         Ok(())
     }
 
-    /// Keeps the specs that work, for [`Observed::accepted`].
+    /// Stores each object's last accepted spec, to be read back as [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
-    /// Keeps the records of gossiped bundles, for [`Observed::bundles`]. They are in force from the next round on.
+    /// Stores each agency's gossiped bundle, to be read back as [`Observed::bundles`]. The bundles take effect in the
+    /// next round.
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>)
     -> Result<(), Self::Error>;
 }
@@ -78,12 +79,14 @@ pub trait WriteStatus: Observe {
     fn write_statuses(&mut self, namespace: &Namespace, statuses: &[ObjectStatus]) -> Result<(), Self::Error>;
 }
 
-/// Everything that [`round`] needs from an edge.
+/// All the I/O that a [`round`] of reconciliation needs: assigning addresses, observing, applying steps and writing
+/// statuses.
 pub trait Edge: Place + Apply + WriteStatus {}
 
 impl<E: Place + Apply + WriteStatus> Edge for E {}
 
-/// Plan one namespace once: place, observe, plan. Nothing is changed.
+/// Assigns the nodes' addresses, observes a namespace and returns its plan, without applying it. Fails if the edge
+/// does.
 pub fn plan_once<E: Place>(
     edge: &mut E,
     all: &Manifests,
@@ -102,8 +105,10 @@ pub fn plan_once<E: Place>(
     Ok(pipeline::plan(&in_force, &observed, &placement, now))
 }
 
-/// One round: plan, apply every step in order, write the statuses. The caller repeats rounds until [`NamespacePlan::is_at_rest`]; `on_step`
-/// is called before each step.
+/// Reconciles a namespace once: computes a plan, applies its steps in order and writes the statuses. `on_step` is
+/// called before each step. Stops at the edge's first error.
+///
+/// The caller repeats this until [`NamespacePlan::is_at_rest`] is true of the returned plan.
 pub fn round<E: Edge>(
     edge: &mut E,
     all: &Manifests,
@@ -113,7 +118,7 @@ pub fn round<E: Edge>(
 ) -> Result<NamespacePlan, E::Error> {
     edge.take_keys(all, manifests)?;
     let plan = plan_once(edge, all, manifests, now)?;
-    // First, because a step that fails leaves the files of these specs behind.
+    // Store the specs first, because files derived from them stay behind if a later step fails.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
     let records = plan
         .desired
@@ -126,7 +131,7 @@ pub fn round<E: Edge>(
         on_step(step);
         edge.apply(&plan.namespace, step, now)?;
     }
-    // Last, so that their nodes listen already.
+    // Agents start last, so that their nodes are already listening.
     if plan.is_at_rest() {
         edge.run_agents(all, &plan)?;
     }

@@ -1,7 +1,7 @@
-//! The last accepted spec stays in force. A manifest that becomes invalid reports the error, and dependent objects continue with the stored
-//! last working spec.
+//! Keeps an object's last accepted spec in force when its manifest is edited into an invalid one. The object's status
+//! reports the error, and planning continues with the stored spec.
 //!
-//! Other agencies' objects need none of this: their facts have attestations, of which the newest accepted one holds.
+//! External objects do not need this, because their data with the newest accepted attestation stays in force.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,28 +17,31 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
 
-/// Objects whose changed spec does not work, each with what is wrong with it.
+/// The objects whose edited spec was refused, each with the reason.
 pub(crate) type Refusals = BTreeMap<ObjectRef, Hold>;
 
-/// The manifests that hold.
+/// The manifests that planning uses, after invalid edits have been replaced by the last accepted specs.
 #[derive(Clone, Debug)]
 pub struct EffectiveManifests<'a> {
-    /// As written, with newer facts from peers, and with the accepted spec of everything that is refused: what an edge derives from manifests is derived from these.
+    /// The manifests as written, except that gossiped data replaces older data and refused specs are replaced by the
+    /// last accepted ones. Anything derived from manifests must use these.
     pub manifests: Cow<'a, NamespaceManifests>,
     pub(crate) refused: Refusals,
     pub(crate) overlaid: Overlaid,
 }
 
-/// Says which manifests hold: those that are written, and the accepted spec of each object whose new one does not work.
+/// Determines the manifests to plan with. Applies newer data from gossiped bundles, and restores the last accepted spec
+/// of each object whose edit is invalid.
 ///
-/// A spec that is gone back to may name what another one has taken away, so that this is repeated until nothing is added.
+/// A restored spec may refer to something that another edit has removed, so the check repeats until no further spec is
+/// refused.
 pub fn in_force<'a>(
     manifests: &'a NamespaceManifests,
     observed: &Observed,
     placement: &Placement,
     now: Timestamp,
 ) -> EffectiveManifests<'a> {
-    // First, because a written certificate may have expired long ago.
+    // Apply gossiped data first, because a certificate in a manifest may have expired long ago.
     let (manifests, overlaid) = overlay(manifests, observed);
     let mut found = EffectiveManifests {
         manifests,
@@ -74,11 +77,11 @@ pub fn in_force<'a>(
     }
 }
 
-/// The objects whose spec is another one than was accepted.
+/// Returns the objects whose spec differs from their last accepted one.
 fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
     let accepted = ctx.observed.accepted.iter();
     let changed = accepted.filter(|(object, before)| spec_of(ctx.manifests, object).is_some_and(|now| now != **before));
-    // A Group without a genesis has nothing to keep in force, and a planted record would choose its genesis.
+    // A Group without a genesis has nothing to keep in force, and a forged accepted spec would determine its genesis.
     let is_new_group = |object: &ObjectRef| {
         matches!(object, ObjectRef::Group(_)) && ctx.facts(object).is_none_or(|facts| facts.genesis_hash.is_none())
     };
@@ -88,7 +91,8 @@ fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
         .collect()
 }
 
-/// True for an invalid spec or a missing reference. Other holds resolve by themselves.
+/// Returns whether `hold` is a reason to refuse an edited spec: the object is stalled, or refers to something that does
+/// not exist. Other obstacles resolve by themselves.
 fn is_spec_error(hold: &Hold) -> bool {
     match hold {
         Hold::Stalled(_) => true,
@@ -114,7 +118,8 @@ fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
         .chain(of(&outcomes.bridges, ObjectRef::Bridge))
 }
 
-/// Replaces an object's spec with the accepted one. Returns `None`, and changes nothing, if the record is invalid.
+/// Replaces an object's spec with its last accepted one. Returns `None`, and changes nothing, if the stored spec is
+/// missing or invalid.
 fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &ObjectRef) -> Option<()> {
     let written = manifests.nodes.get(object.name()).map(|node| node.spec.deletion_policy);
     manifests
@@ -127,7 +132,8 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     Some(())
 }
 
-/// The specs to go back to: those that work, and of everything else the one before. `ctx` has the manifests that hold.
+/// Returns the spec to store as accepted for each object, as JSON: the current one if the object was planned
+/// successfully, and otherwise the previously accepted one. `ctx` must have the effective manifests.
 pub(crate) fn accepted(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeMap<ObjectRef, String> {
     let texts = holds(outcomes).filter_map(|(object, hold)| {
         let text = match hold {
@@ -139,7 +145,7 @@ pub(crate) fn accepted(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeMap<Objec
     texts.collect()
 }
 
-/// The spec as it is recorded; none of an object that needs no record.
+/// Returns an object's spec as JSON for storage, or `None` if the object is external or does not exist.
 fn spec_of(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<String> {
     manifests.get(object).filter(|it| !it.is_external())?.spec_text()
 }

@@ -1,4 +1,5 @@
-//! Plans the bridges. They come last and nothing refers to them, so that a wrong one affects no other object.
+//! Plans all Bridges of a namespace and lists their agents. Bridges are planned last and nothing refers to them, so an
+//! invalid one affects no other object.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ impl Outcomes {
             orders.extend(keys);
             Ok(facts)
         };
-        // A new Bridge takes no room from one that works.
+        // Accepted Bridges come first, so that a new one cannot use up their share of the agent limit.
         let mut bridges: Vec<_> = ctx.manifests.bridges.iter().collect();
         bridges
             .sort_by_cached_key(|(name, _)| !ctx.observed.accepted.contains_key(&ObjectRef::Bridge((*name).clone())));
@@ -49,7 +50,7 @@ impl Outcomes {
             .collect()
     }
 
-    /// The agents that may run.
+    /// Returns the bridge agents that should run, excluding those of suspended agencies and undeployed bridges.
     pub(super) fn agents(&self, ctx: &Context<'_>) -> Agents {
         let mut agents = Agents::new();
         for (name, outcome) in &self.bridges {
@@ -59,7 +60,8 @@ impl Outcomes {
                     (facts.own.iter())
                         .map(|(agency, agent)| (AgentName::new(name.clone(), agency.clone()), agent.clone().ok())),
                 ),
-                // Nothing is known of what it should be, so its agents run on. Those of a restored namespace have no status yet.
+                // The Bridge cannot be planned, so its agents keep running unchanged. The spec is consulted too,
+                // because a restored namespace has no status yet.
                 Err(_) => {
                     let facts = ctx.facts(&ObjectRef::Bridge(name.clone()));
                     let recorded = recorded_agents(name, facts.map_or(&[], |it| &it.signers)).map(|(agent, _)| agent);
@@ -72,7 +74,8 @@ impl Outcomes {
     }
 }
 
-/// A revert in Git removes `spec.contracts` easily. That stops the agents as a deletion does, so it needs the same permission.
+/// Fails if `spec.contracts` was removed from a Bridge that lacks the annotation `althing.dev/allow-delete`. A Git
+/// revert can easily remove the field, and that stops the agents just as a deletion does.
 fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -> Outcome<()> {
     let annotations = object.metadata.annotations.as_ref();
     let permission = annotations.and_then(|all| all.get(ALLOW_DELETE_ANNOTATION));

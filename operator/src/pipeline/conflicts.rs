@@ -1,7 +1,9 @@
-//! Applies the node's own check of settings that cannot work together, before a node is restarted with them.
+//! Detects settings of Nodes and Groups that cannot work together, using the node's own check, before a node is
+//! restarted with them.
 //!
-//! A conflict with a genesis is always refused, as the node would. One with voted values is refused only in an edit of the settings: a
-//! vote of other agencies must not hold an object here, so it gives a note.
+//! A conflict with a genesis is always refused, as the node would refuse it. A conflict with values set by a vote is
+//! refused only if the settings were just edited. Otherwise it is a warning, because other agencies' votes must not
+//! stall a local object.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +23,8 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::status::{ObjectRef, Reason};
 
 impl Outcomes {
-    /// Holds the object that has brought each conflict about, so that its accepted spec stays in force.
+    /// Checks the settings of Nodes and Groups against each group's chain parameters. Stalls the object that caused a
+    /// conflict, so that its last accepted spec stays in force.
     pub(super) fn refuse_conflicts(&mut self, ctx: &Context<'_>) {
         let mut nodes = BTreeMap::new();
         let mut groups = BTreeMap::new();
@@ -70,8 +73,8 @@ impl Outcomes {
             .extend(groups.into_iter().map(|(name, text)| (name, Err(hold(text)))));
     }
 
-    /// Checks each member's complete `group.N.ini`, in which the Node's `spec.storage` overrides the Group's settings. A conflict holds the
-    /// Node if its storage is new or edited, and otherwise the Group.
+    /// Checks each member's complete `group.N.ini`, in which the Node's `spec.storage` overrides the Group's settings.
+    /// A conflict stalls the Node if its storage is new or edited, and otherwise the Group.
     pub(super) fn refuse_storage_conflicts(&mut self, ctx: &Context<'_>) {
         let mut conflicts = vec![];
         for node in self.nodes.values().flatten() {
@@ -99,7 +102,7 @@ impl Outcomes {
         }
     }
 
-    /// Notes on a member's settings that conflict with the values that its group has voted.
+    /// Returns warnings about settings of a node or its group that conflict with chain parameters changed by a vote.
     pub(super) fn conflicts_since_votes(
         &self,
         ctx: &Context<'_>,
@@ -123,7 +126,8 @@ impl Outcomes {
                 governance.system_config(&SystemConfig::from(genesis)).timeout_ms,
                 governance.sealers(),
             ),
-            // Without the status, stopping all nodes would put a refused edit in force. It keeps no timeout.
+            // Fall back on the status, or stopping all nodes would put a refused edit in force. The status has no
+            // timeout, so use that of the genesis.
             None => {
                 let last = ctx.facts(&ObjectRef::Group(name.clone()));
                 let last = last.filter(|last| last.genesis_hash == Some(facts.genesis.hash))?;
@@ -146,7 +150,8 @@ impl Outcomes {
     }
 }
 
-/// A user who has seen a vote pass takes a value without its source for a mistake.
+/// Formats a conflict between settings and a genesis. Where a vote can change the value, the message explains that the
+/// genesis still counts, because the old value would otherwise look like a mistake.
 fn with_genesis(conflict: Conflict) -> String {
     match conflict {
         Conflict::PauseOutlastsRound { .. } | Conflict::ExpiryWithinRound { .. } | Conflict::TooFewPlaces { .. } => {
@@ -163,7 +168,8 @@ fn with_genesis(conflict: Conflict) -> String {
     }
 }
 
-/// `None` for a Node that was never accepted.
+/// Returns whether a Node's `spec.settings` differs from its last accepted spec, or `None` if no spec was ever
+/// accepted.
 pub(super) fn has_edited_node_settings(ctx: &Context<'_>, name: &NodeName) -> Option<bool> {
     let before: NodeSpec = accepted_spec(ctx, &ObjectRef::Node(name.clone()))?;
     Some(before.settings != ctx.manifests.nodes.get(name)?.spec.settings)

@@ -1,4 +1,5 @@
-//! Lists everything that should exist, and the steps that create the missing keys, records and files.
+//! Assembles the desired state of a namespace, and the steps that create its missing keys, certificates, genesis
+//! records and files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,8 @@ use crate::controller::{Context, consortium};
 use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{Desired, DesiredStore, File, GenesisRecord, Identity, Step};
 
-/// The steps that come before any process is started or restarted.
+/// Returns the steps that write keys, certificates, signatures, genesis records and changed files. They come before any
+/// process is started or restarted.
 pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, orders: Orders) -> Vec<Step> {
     let new = outcomes.groups.values().flatten().filter(|group| group.is_new);
     let is_outdated = |file: &&File| !file.is_at_rest(ctx.observed.files.get(&file.at));
@@ -23,7 +25,7 @@ pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, 
     steps
 }
 
-/// Keys before requests before certificates before what is signed over them.
+/// Converts `orders` into steps in dependency order: keys, signing requests, certificates, and then attestations.
 fn order_steps(orders: Orders) -> Vec<Step> {
     let keys = orders.keys.into_iter().map(Step::CreateKey);
     let requests = orders.requests.into_iter().map(Step::CreateRequest);
@@ -50,7 +52,7 @@ impl Outcomes {
             genesis: self.groups.values().flatten().map(record).collect(),
             files: runtimes().flat_map(|run| run.files.files.clone()).collect(),
             processes: runtimes().map(|run| run.process.clone()).collect(),
-            // Known once the turns are decided.
+            // Filled in later, once it is decided which nodes may stop.
             suspended: BTreeSet::new(),
             stores: runtimes().filter_map(|run| self.store(&run.process.node)).collect(),
             secrets: runtimes().filter_map(|run| self.secrets(&run.process.node)).collect(),
@@ -85,7 +87,7 @@ impl Outcomes {
             .collect()
     }
 
-    /// Every identity whose key belongs to this namespace.
+    /// Returns all identities whose private key belongs in this namespace, sorted.
     fn identities(&self, ctx: &Context<'_>) -> Vec<Identity> {
         let chains = ctx.manifests.consortiums.iter();
         let chains = chains.flat_map(|(name, object)| consortium::chain_keys(name, object.spec.registrar.as_ref()));

@@ -1,4 +1,5 @@
-//! A new Group needs room for the copies of its accounts. It is refused before its genesis is recorded, while it can still be changed.
+//! Refuses a new Group whose `spec.genesis.accounts` would exceed a node's ConfigMap or the namespace's memory budget.
+//! The check runs before the genesis is recorded, while it can still be changed.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +12,13 @@ use crate::name::{GroupName, NodeName};
 use crate::plan::cost;
 use crate::status::{ObjectRef, Reason};
 
-/// The genesis files that share a node's ConfigMap. The operator parses an object within 8 MiB, and counts a list of small accounts at
-/// eleven times its text.
+/// The maximum total size of the genesis files in one node's ConfigMap, in KiB. The operator may use 8 MiB to parse an
+/// object, and estimates a list of small accounts at eleven times its text size.
 pub(super) const NODE_KIB_MAX: usize = 600;
-/// The copies beside those of the members: the record and the accepted spec.
+/// The number of copies of a genesis in addition to one per member: the genesis record and the Group's accepted spec.
 const RECORDS: usize = 2;
 
-/// The room that genesis documents take.
+/// The bytes that genesis documents occupy in each node's ConfigMap and in the namespace's memory budget.
 #[derive(Default)]
 struct Taken {
     by_node: BTreeMap<NodeName, usize>,
@@ -32,7 +33,8 @@ impl Taken {
         }
     }
 
-    /// The reason for which one more document does not fit. It names no free space, which changes with every status.
+    /// Explains why another genesis document does not fit, or returns `None` if it does. `available` is the namespace's
+    /// budget in bytes. The message omits the free space, which changes with every status update.
     fn lack(&self, document: &str, members: &[NodeName], available: Option<usize>) -> Option<String> {
         let is_full = |node: &&NodeName| self.by_node.get(*node).unwrap_or(&0) + document.len() > NODE_KIB_MAX << 10;
         if let Some(node) = members.iter().find(is_full) {
@@ -57,7 +59,8 @@ fn copies(document: &str, members: &[NodeName]) -> usize {
 }
 
 impl Outcomes {
-    /// Holds each new Group whose accounts do not fit beside the recorded groups, and the new ones with lower numbers.
+    /// Stalls each new Group whose genesis accounts exceed the size limits. Recorded groups are counted first, and then
+    /// new ones by ascending number.
     pub(super) fn refuse_oversized_genesis(&mut self, ctx: &Context<'_>) {
         let mut new: Vec<_> = self.groups.values().flatten().filter(|it| it.is_new).collect();
         let has_accounts = |facts: &GroupFacts| !facts.genesis.genesis.accounts.is_empty();
@@ -70,7 +73,7 @@ impl Outcomes {
             let takes_part = |node: &&NodeName| group.is_some_and(|it| self.node_takes_part(ctx, node, name, it));
             own.iter().filter(takes_part).cloned().collect()
         };
-        // A lost record is written again whatever it takes: its copies exist.
+        // A lost record is rewritten regardless of its size, because its copies already exist.
         let can_be_refused = |facts: &GroupFacts| {
             let status = ctx.facts(&ObjectRef::Group(facts.group.name.clone()));
             let runs_it = |node: &NodeName| groups_run(ctx, node).contains(&facts.group.id);
@@ -78,7 +81,8 @@ impl Outcomes {
                 && status.is_none_or(|it| it.genesis_hash.is_none())
                 && !members(&facts.group.name).iter().any(runs_it)
         };
-        // Not the files that exist: those of a recorded group may come much later, when the other agencies have confirmed it.
+        // Count records instead of existing files, because a group's files are written only after the other agencies
+        // have confirmed it.
         let mut taken = Taken::default();
         for (name, document) in &ctx.observed.genesis {
             taken.add(document, members(name));

@@ -1,4 +1,5 @@
-//! The groups of a node. The chain decides, if an own node reports its state; the manifest supplies founders and joining nodes.
+//! Determines which groups a node takes part in. The on-chain membership decides if a local node reports it. The
+//! manifest adds joining nodes, and supplies the founders until the chain is known.
 
 use std::collections::BTreeSet;
 
@@ -14,14 +15,14 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::status::ObjectRef;
 
 impl Outcomes {
-    /// The groups a node takes part in, by name: it has their files.
+    /// Returns the names of the groups that a node takes part in, and whose files it should therefore have.
     pub(crate) fn groups_of(&self, ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupName> {
         let groups = ctx.manifests.groups.iter();
         let groups = groups.filter(|(name, group)| self.node_takes_part(ctx, node, name, group));
         groups.map(|(name, _)| name.clone()).collect()
     }
 
-    /// Whether a node takes part in a declared group.
+    /// Returns whether a node is a member of the group, or is declared to become one.
     pub(crate) fn node_takes_part(&self, ctx: &Context<'_>, node: &NodeName, name: &GroupName, group: &Group) -> bool {
         let mut agreed = group.spec.agreed.iter().flat_map(|agreed| &agreed.members);
         if agreed.any(|member| member.node == node.as_str() && member.role != MemberRole::Free) {
@@ -41,7 +42,8 @@ impl Outcomes {
         has_files || is_founder() && !has_left(ctx, name, id)
     }
 
-    /// The state of a group's chain, as reported by a local node.
+    /// Returns a group's on-chain governance state as a local node reports it. Returns `None` if there is no report
+    /// with this Group's genesis.
     pub(crate) fn chain_view<'a>(&self, ctx: &Context<'a>, group: &GroupName) -> Option<&'a ChainView> {
         let known = self.groups.get(group)?.as_ref().ok()?;
         let view = ctx.observed.chains.get(group)?;
@@ -50,8 +52,9 @@ impl Outcomes {
     }
 }
 
-/// Whether a node reports a greater height than the chain view has. Only a member gets such blocks. One that catches up calls itself joining
-/// or removed until it reaches the block that admitted it.
+/// Returns whether a node reports a greater height than `chain_view` has, which shows that it is a member, because only
+/// members receive blocks. Its reported role is unreliable while it catches up: it reads as joining or removed until
+/// the node reaches the block that admitted it.
 fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view: &ChainView) -> bool {
     let report = ctx.observed.reports.get(node).zip(id_of(group));
     let own = report.and_then(|(report, id)| report.groups.get(&id));
@@ -62,7 +65,8 @@ fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view
     })
 }
 
-/// Whether the chain was without the node when that was known last.
+/// Returns whether the node is absent from the group's last known sealers and observers, according to the Group's
+/// status. Returns false if the status lists no sealers.
 pub(super) fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> bool {
     let facts = ctx.facts(&ObjectRef::Group(group.clone()));
     facts.is_some_and(|facts| {
@@ -70,13 +74,15 @@ pub(super) fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> b
     })
 }
 
-/// Whether the number of a Group that is not in force belongs to another one: live, ended or generated. Nodes report by number, so that their
-/// reports say nothing of this Group then. A Group with a record has run, and shares its number with those of other consortia.
+/// Returns whether `id`, the number of a Group that could not be planned, belongs to another group: a live one, an
+/// ended one, or one created through RPC. Nodes report by number, so their reports then say nothing about this Group.
+///
+/// A Group with a recorded genesis has already run, and may share its number with groups of other consortia.
 pub(crate) fn has_taken_number(ctx: &Context<'_>, outcomes: &Outcomes, name: &GroupName, id: GroupId) -> bool {
     let accepted = outcomes.groups.iter().filter(|(other, _)| *other != name);
     let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
     if !ctx.observed.genesis.contains_key(name) {
-        // Files are written after the record, so these are not of this Group.
+        // A group's files are written after its genesis record, so existing files belong to another group.
         let has_files = ctx.observed.keeps_group_files
             && own_nodes(ctx)
                 .iter()
@@ -87,7 +93,7 @@ pub(crate) fn has_taken_number(ctx: &Context<'_>, outcomes: &Outcomes, name: &Gr
     same_number.any(|it| it.unconfirmed.is_none() && Some(it.group.consortium.as_str()) == consortium)
 }
 
-/// The nodes this namespace runs by its manifests.
+/// Returns the names of the local Nodes, which are those without `spec.external`.
 pub(super) fn own_nodes(ctx: &Context<'_>) -> BTreeSet<NodeName> {
     let own = ctx
         .manifests

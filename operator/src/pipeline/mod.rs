@@ -1,19 +1,20 @@
-//! The plan of one namespace as a pipeline of values. Each step reads the complete results of earlier ones.
+//! Computes the plan of one namespace in stages. Each stage reads the complete results of the earlier ones.
 //!
-//! | step | result |
-//! | --- | --- |
-//! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one, and facts of partners by newer ones from `bundle_gossip` |
-//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` and `peer_limits` hold those whose settings cannot work together, `genesis_size` a new Group whose accounts do not fit |
-//! | `bridges` | the last of those outcomes, and the agents that may run |
-//! | `bundle_gossip` | the bundles from peers that are stored |
-//! | `checkpoints` | the block of each group that each own agency trusts |
-//! | `signing` | the public facts that are signed for other agencies |
-//! | `revocations` | the revoked identities that nodes refuse |
-//! | `runtimes` | the files, groups and peers of each own node |
-//! | `desired` | everything that should exist, and the writes that are missing |
-//! | `processes` | the nodes to start, restart, suspend or stop; [`decide`] gives them their turns |
-//! | `votes` | the votes of own agencies |
-//! | `report` | the statuses |
+//! 1. `accepted` determines the effective manifests. It applies newer gossiped data, and replaces invalid edits by the
+//!    last accepted specs.
+//! 2. `outcomes` runs the controller of each object. `conflicts`, `peer_limits` and `genesis_size` then stall objects
+//!    whose settings conflict or exceed a limit, and `membership` derives each node's groups.
+//! 3. `bridges` plans the bridges and their agents.
+//! 4. `bundle_gossip` verifies the bundles received from peers, and selects those to store.
+//! 5. `checkpoints` chooses the block of each group that each local agency trusts.
+//! 6. `signing` plans the signatures over the public data for other agencies.
+//! 7. `revocations` determines which revoked identities the nodes refuse.
+//! 8. `runtimes` computes the files, groups and peers of each local node.
+//! 9. `desired` assembles the desired state, and the writes that lead to it.
+//! 10. `processes` finds the nodes to start, restart, suspend or stop, and [`decide`] selects those that may be
+//!     disrupted now.
+//! 11. `votes` plans the votes of local agencies.
+//! 12. `report` builds the statuses.
 
 mod accepted;
 mod bridges;
@@ -46,7 +47,8 @@ use crate::manifest::NamespaceManifests;
 use crate::plan::disruption::{ChainLeases, decide};
 use crate::plan::{NamespacePlan, Observed, Placement};
 
-/// Plans one namespace: a pure function. Planning again after the steps were applied gives a plan without steps.
+/// Computes the plan for one namespace from its manifests and observed state, without any I/O. Repeatedly applying the
+/// steps and planning again leads to a plan without steps.
 pub fn plan_namespace(
     manifests: &NamespaceManifests,
     observed: &Observed,
@@ -56,7 +58,8 @@ pub fn plan_namespace(
     plan(&in_force(manifests, observed, placement, now), observed, placement, now)
 }
 
-/// Plans what the manifests in force ask for. [`plan_namespace`] is all of it, for an edge whose observations do not depend on manifests.
+/// Computes the plan for manifests that `in_force` has already resolved. [`plan_namespace`] combines both calls, for
+/// callers whose observations do not depend on the effective manifests.
 pub fn plan(
     in_force: &EffectiveManifests<'_>,
     observed: &Observed,
@@ -114,7 +117,7 @@ pub fn plan(
         desired,
         steps,
         disruptions,
-        // Leases go first: what a lease act rests on is checked against the nonce that it takes.
+        // Lease transactions come before votes.
         acts: lease_plan
             .acts
             .into_iter()

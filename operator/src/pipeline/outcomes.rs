@@ -1,4 +1,5 @@
-//! Runs the controllers, each on the complete results of those before it.
+//! Runs the controller of every object in dependency order: Consortium, Agency, Node, Group and Bridge. Each kind sees
+//! the complete results of the kinds before it.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,8 @@ use crate::controller::{Context, Hold, Outcome, inherited};
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName};
 use crate::status::{ObjectRef, Reason};
 
-/// The outcome of every object.
+/// The planning result of every object in a namespace: either its resolved data, or the reason why it is waiting or
+/// stalled.
 #[derive(Debug)]
 pub(crate) struct Outcomes {
     pub(crate) chains: BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
@@ -84,7 +86,7 @@ fn each<N: Clone + Ord, O, F>(
         .collect()
 }
 
-/// The facts of nodes that other objects use even while the node itself is held.
+/// The validated specs and nodeIDs of nodes. Other objects use them even while the node itself is waiting or stalled.
 #[derive(Default)]
 struct NodeIndex {
     validated: BTreeMap<NodeName, ValidatedNode>,

@@ -1,5 +1,5 @@
-//! A sealer needs a place (`p2p.max_nodes_limit`) for each fellow sealer of all its groups. The node's own check sees one group, and no
-//! requests.
+//! Checks that a sealer's connection limit (`p2p.max_nodes_limit`) lets it reach the other sealers of all its groups.
+//! The node's own check is not enough, because it sees one group at a time and does not know of pending additions.
 
 use std::collections::BTreeSet;
 
@@ -14,16 +14,18 @@ use crate::controller::{Context, Hold};
 use crate::name::GroupName;
 use crate::status::{ObjectRef, Reason, abridge_list};
 
-/// The nodes that seal a group, or that its `spec.agreed` asks to.
+/// The current sealers of a group, together with those that its `spec.agreed` asks to add.
 pub(super) struct GroupSealers {
     group: GroupName,
     all: BTreeSet<NodeId>,
-    /// Those that no new or edited Group adds.
+    /// The group's current and requested sealers as of its last accepted spec, without those that a new edit adds.
+    /// Empty for a new Group.
     settled: BTreeSet<NodeId>,
 }
 
 impl Outcomes {
-    /// Holds a Node whose own edit leaves too few places, else each Group whose edit adds to them. A vote alone holds nothing.
+    /// Stalls the objects that make a sealer's connection limit too low: the Node if it is new or its settings were
+    /// edited, and otherwise each Group whose edit adds sealers. A vote alone stalls nothing.
     pub(super) fn refuse_low_peer_limits(&mut self, ctx: &Context<'_>) {
         let sealers = self.group_sealers(ctx);
         let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
@@ -63,7 +65,7 @@ impl Outcomes {
             (None, Some(sealers)) => sealers.clone(),
             (None, None) => facts.genesis.genesis.sealers.as_slice().to_vec(),
         };
-        // A sealer that is asked to leave keeps its place until it has left.
+        // A sealer that is asked to leave needs a connection until it has left.
         let with_requests = |spec: Option<&GroupSpec>| -> BTreeSet<NodeId> {
             let members = spec.and_then(|spec| spec.agreed.as_ref()).into_iter();
             let requested = members
@@ -86,7 +88,7 @@ impl Outcomes {
     }
 }
 
-/// The conflict in words, if the node `id` has fewer places than fellows.
+/// Returns an error message if the connection limit of node `id` is below the number of other sealers in its groups.
 pub(super) fn peer_limit_fault(sealers: &[GroupSealers], config: &NodeConfig, id: &NodeId) -> Option<String> {
     let limit = config.p2p.max_nodes;
     let needed = fellows(sealers.iter().map(|it| &it.all), id).len();
@@ -100,7 +102,7 @@ pub(super) fn peer_limit_fault(sealers: &[GroupSealers], config: &NodeConfig, id
     })
 }
 
-/// The other nodes of the sets that contain `id`.
+/// Returns the nodes that share at least one of the sealer sets with `id`, excluding `id` itself.
 fn fellows<'a>(sets: impl IntoIterator<Item = &'a BTreeSet<NodeId>>, id: &NodeId) -> BTreeSet<&'a NodeId> {
     let shared = sets.into_iter().filter(|set| set.contains(id));
     shared.flatten().filter(|other| *other != id).collect()

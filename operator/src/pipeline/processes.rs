@@ -1,4 +1,6 @@
-//! Decides whether each local process is started, disrupted in its turn, or left alone.
+//! Compares each local node's running process with the desired one, and determines whether to start, restart or stop
+//! it. Starts happen at once. Restarts and stops could cost a group its quorum, so they become candidates for the
+//! disruption rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,22 +19,23 @@ use crate::plan::{
 };
 use crate::status::{ObjectRef, Reason};
 
-/// The pending work on a namespace's processes.
+/// The pending starts, restarts, stops and evictions of a namespace's nodes.
 #[derive(Debug)]
 pub(crate) struct ProcessPlan {
     pub(crate) snapshot: NamespaceSnapshot,
-    /// Steps that need no turn: for stopped nodes, and for groups that a node loads by itself.
+    /// Steps that need no permission from the disruption rules, such as starting a stopped node or recording that a
+    /// node loads a new group.
     immediate: Vec<Step>,
-    /// Disruptive steps, which must wait for their turn.
+    /// Restarts and stops that must wait until the disruption rules allow them.
     disruptive: BTreeMap<NodeName, (DisruptionReason, Step)>,
-    /// Nodes somebody else wants to disturb.
+    /// The nodes whose eviction has been requested from outside, for example by the drain of a machine.
     evictions: BTreeMap<NodeName, DisruptionReason>,
-    /// Nodes that run a group no manifest gives them any more, and the hold on them.
+    /// The nodes that run a group whose manifest is missing, each with a message that explains why it is not restarted.
     undeclared: Vec<(NodeName, String)>,
 }
 
 impl ProcessPlan {
-    /// Compares what runs with what should.
+    /// Determines the pending work by comparing the observed processes with `desired`.
     pub(crate) fn of(ctx: &Context<'_>, outcomes: &Outcomes, runtimes: &NodeRuntimes, desired: &[Process]) -> Self {
         let found = |node: &NodeName| ctx.observed.processes.get(node);
         let is_met = |process: &Process| {
@@ -72,13 +75,13 @@ impl ProcessPlan {
             }
         }
         for (name, found) in &ctx.observed.processes {
-            // Only a manifest that is gone stops a node: one that is wrong, or waits, lets it run on.
+            // A node is stopped only if its manifest is gone. It keeps running if the manifest is invalid or waiting.
             if found.state != ProcessState::Stopped && !own.contains(name) {
                 let stop = Step::StopProcess(name.clone());
                 work.disruptive.insert(name.clone(), (DisruptionReason::Removed, stop));
             }
         }
-        // A node that is held would not come back as it should.
+        // Do not evict a node that could not be planned, because it would not start again properly.
         let is_planned = |name: &NodeName| desired.iter().any(|process| process.node == *name);
         let evictions = ctx.observed.evictions.iter().filter(|(name, _)| is_planned(name));
         work.evictions = evictions.map(|(name, reason)| (name.clone(), *reason)).collect();
@@ -92,7 +95,8 @@ impl ProcessPlan {
         };
         let running = running(ctx, found, wanted);
         let asked = ctx.observed.restarts.get(&wanted.node).copied();
-        // A restart for a halted group asks nothing of that group, which no other reason is granted.
+        // `GroupHalted` takes precedence, because it is the only reason that exempts a restart from the halted group's
+        // checks.
         let halted = asked.filter(|reason| *reason == DisruptionReason::GroupHalted);
         if let Some(reason) = halted.or_else(|| running.needs_restart(wanted)).or(asked) {
             let step = Step::RestartProcess(wanted.clone());
@@ -104,7 +108,9 @@ impl ProcessPlan {
         }
     }
 
-    /// A suspension takes no turn where no group misses the node, or where the edge has begun it.
+    /// Plans the stop of a suspended node. The stop waits for the disruption rules if a group that keeps running
+    /// involves the node, or if its volume is being deleted. Otherwise, or if the stop has already begun, it is
+    /// immediate.
     fn suspend(&mut self, ctx: &Context<'_>, name: &NodeName) {
         let Some(found) = self.snapshot.nodes.get(name) else {
             return;
@@ -124,7 +130,7 @@ impl ProcessPlan {
         }
     }
 
-    /// The suspended nodes that have no process, or lose it by these steps.
+    /// Returns the suspended nodes that have no process, or that `steps` stops.
     pub(crate) fn suspended(&self, steps: &[Step]) -> BTreeSet<NodeName> {
         let stops = |node: &NodeName| {
             steps
@@ -137,7 +143,8 @@ impl ProcessPlan {
             .collect()
     }
 
-    /// A node that runs an undeclared group is brought back as it was, and not touched while it runs.
+    /// Handles a node that runs a group whose manifest is missing. If stopped, it is started with its previous
+    /// settings. If running, it is left untouched.
     fn hold_undeclared(&mut self, found: Option<&ObservedProcess>, name: &NodeName, why: &str) {
         match found {
             Some(found) if found.state == ProcessState::Stopped => {
@@ -148,7 +155,7 @@ impl ProcessPlan {
         }
     }
 
-    /// The disruptions that need a turn.
+    /// Returns the restarts, stops and evictions on which the disruption rules must decide.
     pub(crate) fn candidates(&self) -> Vec<Candidate> {
         let own = self.disruptive.iter().map(|(node, (reason, _))| (node, *reason));
         let evicted = self.evictions.iter().map(|(node, reason)| (node, *reason));
@@ -160,7 +167,8 @@ impl ProcessPlan {
             .collect()
     }
 
-    /// Adds a blocked disruption for each node that runs an undeclared group.
+    /// Appends a blocked restart to `decided` for each node that runs a group without a manifest, so that its status
+    /// gives the reason.
     pub(crate) fn with_undeclared(&self, mut decided: Vec<Disruption>) -> Vec<Disruption> {
         decided.extend(self.undeclared.iter().map(|(node, why)| Disruption {
             node: node.clone(),
@@ -173,7 +181,8 @@ impl ProcessPlan {
         decided
     }
 
-    /// The steps of the allowed disruptions. An eviction has none: the drain performs it.
+    /// Returns the immediate steps, followed by the restarts and stops that `disruptions` allows. An eviction has no
+    /// step, because the drain performs it.
     pub(crate) fn steps(&self, disruptions: &[Disruption]) -> Vec<Step> {
         let allowed = disruptions
             .iter()
@@ -187,8 +196,11 @@ impl ProcessPlan {
     }
 }
 
-/// The running process, for comparison with `wanted`: its record plus the groups it reports having loaded since. Settings count as current
-/// if either the record or the report matches: a container restarted by its kubelet reads them without a new record.
+/// Returns the settings that a node actually runs with, for comparison with `wanted`: those recorded at its start, plus
+/// the groups that it reports having loaded since.
+///
+/// A group's settings count as current if either the record or the report matches, because a container that the kubelet
+/// restarts reads them without a new record.
 fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Process {
     let report = ctx.observed.reports.get(&wanted.node);
     let reported = |group: &ProcessGroup| report.and_then(|report| report.groups.get(&group.id));
@@ -215,7 +227,8 @@ fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Proc
     }
 }
 
-/// Read from the manifests as they are: a group whose manifest is wrong at present protects its sealers all the same.
+/// Lists the groups with their sealers and local members, as input for the disruption rules. This reads the manifests
+/// directly, so that the quorum of a group with an invalid manifest is still protected.
 fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeName>) -> Vec<DeclaredGroup> {
     let declared = |(name, object): (&GroupName, &Group)| {
         let spec = &object.spec;
@@ -226,7 +239,7 @@ fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeNa
         if facts.is_none() && has_taken_number(ctx, outcomes, name, id) {
             return None;
         }
-        // Nodes get the files of a group only when it is right and confirmed.
+        // Nodes get a group's files only once it is valid and its genesis is confirmed.
         let is_distributed = facts.is_some_and(|facts| facts.unconfirmed.is_none());
         let members = own
             .iter()

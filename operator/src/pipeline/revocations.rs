@@ -1,5 +1,7 @@
-//! The revocations enforced on the network now (spec/governance.md 4): the registrar's list without current sealers. Sealers must be voted out
-//! first, or a revocation could cost a group its quorum without a vote.
+//! Determines which revocations the nodes enforce now (spec/governance.md 4).
+//!
+//! These are the entries of the registrar's list that cover no current sealer. Unless the list has `force`, a sealer
+//! must be voted out first, because a revocation could otherwise cost a group its quorum without a vote.
 
 use std::collections::BTreeMap;
 
@@ -19,22 +21,22 @@ pub(crate) type RevocationsByConsortium = BTreeMap<ConsortiumName, EnforcedRevoc
 /// The revocations that one consortium's nodes enforce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EnforcedRevocations {
-    /// The entries in force now.
+    /// The revoked nodeIDs, agencies and serial numbers that nodes must refuse now.
     pub(crate) list: RevocationList,
     /// Descriptions of revoked nodes that are still sealers, with the reason for the delay.
     pub(crate) waiting: Vec<String>,
 }
 
-/// A sealer, as far as a revocation can mean it.
+/// A current sealer, with the attributes by which an entry of a revocation list can match it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Sealer {
-    /// As this namespace calls it.
+    /// The sealer's name in messages: its Node's name, or else its abbreviated nodeID.
     name: String,
-    /// Its agency, by the common name of the agency's certificate.
+    /// The common name in the certificate of the sealer's agency, if known.
     agency: Option<String>,
-    /// The serial number of its certificate.
+    /// The serial number of the sealer's certificate, if known.
     serial: Option<String>,
-    /// Where it seals.
+    /// The groups in which the node is a sealer.
     groups: Vec<GroupName>,
 }
 
@@ -115,7 +117,8 @@ fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {
     )
 }
 
-/// The sealers of a consortium's groups, also of one whose manifest is wrong at the moment or gone: a mistake in Git costs no quorum.
+/// Returns the sealers of all groups of a consortium. Groups with an invalid or missing manifest are included, so that
+/// a mistake in Git cannot cost them their quorum.
 fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) -> BTreeMap<NodeId, Sealer> {
     let declared = ctx.manifests.groups.iter();
     let declared = declared.filter(|(_, group)| group.spec.consortium == consortium.as_str());
@@ -131,7 +134,7 @@ fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) 
     found
 }
 
-/// The sealers of a group: as its chain has them, else as they were known last.
+/// Returns a group's sealers from its current on-chain state, or the last known ones if no node reports that state.
 pub(crate) fn sealers_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupName) -> Vec<NodeId> {
     match outcomes.chain_view(ctx, group) {
         Some(view) => view.governance.sealers().as_slice().to_vec(),
@@ -139,8 +142,8 @@ pub(crate) fn sealers_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupNa
     }
 }
 
-/// A group's last reported sealers, else those of its genesis. A sealer that was voted out must not be readmitted just because no node is
-/// reporting.
+/// Returns the sealers in a Group's status, or else those of its genesis. The status comes first, so that a sealer that
+/// was voted out is not readmitted just because no node is reporting.
 fn last_sealers(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
     let last = ctx.facts(&ObjectRef::Group(group.clone())).map(|facts| &facts.sealers);
     let recorded = || GenesisDocument::recorded(ctx.observed.genesis.get(group)?).ok();

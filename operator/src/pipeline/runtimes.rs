@@ -1,4 +1,5 @@
-//! The files, groups and peers that each own node runs with.
+//! Determines the groups, peers, files and process settings of each local node, from the planning results of all
+//! objects.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -23,19 +24,20 @@ use crate::pipeline::signing::internal_address;
 use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
-/// How long a node that does not run yet waits for a group that lacks something.
+/// How long after a Group's creation a node delays its start while that group cannot be planned yet.
 const NEW_GROUP_GRACE: SignedDuration = SignedDuration::from_secs(30);
 
-/// A node that can run, or why it cannot.
+/// For each local node, everything that it needs to run, or the reason why that cannot be planned.
 pub(crate) type NodeRuntimes = BTreeMap<NodeName, Outcome<NodeRuntime>>;
 
-/// Everything a node runs with.
+/// The files, process settings and peers that one local node should run with.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeRuntime {
     pub(crate) files: NodeFiles,
     pub(crate) process: Process,
     pub(crate) network: NodeNetwork,
-    /// Descriptions of the settings in the node's or its groups' manifests that are not in force, or that conflict since a vote. The node runs all the same.
+    /// Messages about settings of the node or its groups that are not in force, or that conflict as the result of a
+    /// vote. They do not keep the node from running.
     pub(crate) notes: Vec<String>,
 }
 
@@ -54,7 +56,8 @@ impl NodeRuntime {
     }
 }
 
-/// Every node has a copy of each of its groups' files, so small manifests can ask for gigabytes (ADR 0050).
+/// Fails if `bytes`, the total size of the node files planned so far, exceeds 32 MiB. Every node has a copy of its
+/// groups' files, so small manifests could otherwise demand gigabytes (ADR 0050).
 fn check_size(bytes: usize) -> Outcome<()> {
     const MIB_MAX: usize = 32;
     if bytes <= MIB_MAX << 20 {
@@ -65,8 +68,11 @@ fn check_size(bytes: usize) -> Outcome<()> {
     Err(Hold::Stalled(Obstacle::new(Reason::InvalidSpec, text)))
 }
 
-/// Removes the groups whose accounts do not fit beside the others. A node's files share a ConfigMap of 1 MiB, and one that is refused
-/// would stop every change to the node. This is for later joins: `genesis_size` has refused a new Group already.
+/// Removes the groups whose genesis accounts would make a node's files too large, and returns a message for each.
+/// Groups that the node already runs are kept.
+///
+/// A node's files share a ConfigMap of 1 MiB, and a rejected ConfigMap would block every change to the node. This check
+/// covers nodes that join later, while `genesis_size` covers new Groups.
 fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<Obstacle> {
     let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
     groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
@@ -89,7 +95,8 @@ fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts)
     refused
 }
 
-/// Notes on the ended groups that a node leaves at its next restart. Holds the node when it would leave one that has not ended.
+/// Returns a message for each ended group that the node will leave at its next restart. Fails if the node runs a group
+/// whose manifest is missing but which is not marked as ended.
 fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
     let declared = ctx.manifests.groups.values().filter_map(inventory::id_of).collect();
     if let Some(lost) = inventory::undeclared(ctx, node, &declared) {
@@ -106,7 +113,7 @@ fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
 }
 
 impl Outcomes {
-    /// Every own node with what it runs with.
+    /// Computes the files, process settings and peers of every local node that was planned successfully.
     pub(crate) fn runtimes(
         &self,
         ctx: &Context<'_>,
@@ -161,7 +168,7 @@ impl Outcomes {
         for group in &groups {
             notes.extend(self.conflicts_since_votes(ctx, group, &own.spec.config, &facts.node_id));
         }
-        // The note about a single group has said it already.
+        // With a single group, the note for that group already covers the peer limit.
         if groups.len() > 1 {
             notes.extend(peer_limit_fault(sealers, &own.spec.config, &facts.node_id));
         }
@@ -199,8 +206,8 @@ impl Outcomes {
         })
     }
 
-    /// The groups that a node runs, by ascending number, and notes on those left out. One invalid group must block neither the node's other
-    /// groups nor its repair.
+    /// Returns the groups that a node should run, by ascending number, and messages about those left out. One invalid
+    /// group must block neither the node's other groups nor its repair.
     fn groups_to_run(&self, ctx: &Context<'_>, node: &NodeName) -> Outcome<(Vec<&GroupFacts>, Vec<String>)> {
         let mut groups = vec![];
         let mut left_out = vec![];
@@ -222,7 +229,7 @@ impl Outcomes {
             let text = format!("Group {name}: {}", obstacle.message);
             let id = object.and_then(inventory::id_of);
             if id.is_some_and(|id| run.contains(&id) && !membership::has_taken_number(ctx, self, &name, id)) {
-                // It runs: its files stay as they are, and nothing is known to replace them with.
+                // The node already runs this group and no new files can be planned, so its files stay unchanged.
                 return Err(Hold::pending(Reason::DependencyNotReady, text));
             }
             left_out.push((Obstacle::new(obstacle.reason, text), object));
@@ -237,7 +244,7 @@ impl Outcomes {
             .get(node)
             .is_some_and(|found| found.state != ProcessState::Stopped);
         let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
-        // A node that is not there yet starts with its groups at once, rather than take them up one by one.
+        // A node that is not running waits, so that it starts with all its groups instead of adding them one by one.
         let waits_for = |obstacle: &Obstacle, group: Option<&Group>| {
             // The partners' hashes and checkpoints arrive through running nodes.
             let is_new = is_new && !matches!(obstacle.reason, Reason::GenesisUnconfirmed | Reason::CheckpointDisputed);
@@ -257,7 +264,8 @@ impl Outcomes {
         Ok((groups, notes.collect()))
     }
 
-    /// Why a node does not join one of its groups. It runs the others.
+    /// Returns an explanation if the node cannot join a group because it has a different genesis with the same number.
+    /// The node still runs its other groups.
     pub(crate) fn refused_join(&self, ctx: &Context<'_>, node: &NodeName) -> Option<Obstacle> {
         let names = self.groups_of(ctx, node).into_iter();
         let mut groups = names.filter_map(|name| self.groups.get(&name)?.as_ref().ok());
@@ -303,13 +311,13 @@ impl Outcomes {
                     "{field} {who}, which seals in Group {name}: it is let in until a vote has removed it there"
                 ));
             }
-            // By name: nodeIDs are in any order.
+            // Sort the new notes by name, because the order of nodeIDs is arbitrary.
             notes.split_at_mut(before).1.sort();
         }
         Cow::Owned(own)
     }
 
-    /// Every other node of the consortium whose address is known.
+    /// Returns the peers of a node: all other nodes of its consortium whose address is known.
     fn peers(&self, ctx: &Context<'_>, node: &NodeName, agency: &AgencyFacts) -> Vec<Peer> {
         let consortium_of = |node: &ValidatedNode| {
             ctx.manifests
@@ -335,14 +343,15 @@ impl Outcomes {
     }
 }
 
-/// Whether a joining node has another group under this number. At a founder, or a node that runs the group, such a file is an edit to undo.
+/// Returns whether a node that is about to join a group has a different genesis file with the same number. This is
+/// false for a founder and for a node that runs the group, where a differing file is an edit that the plan overwrites.
 fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &GroupFacts) -> bool {
     let process = ctx.observed.processes.get(node).map(|found| &found.process);
     let runs_it = process.is_some_and(|it| it.groups.iter().any(|group| group.id == known.group.id));
     !runs_it && !known.group.sealers.contains(node) && has_another_genesis(ctx, node, &known.genesis)
 }
 
-/// Whether a group was made a moment ago: what it names is about to come.
+/// Returns whether the Group was created so recently that the objects it refers to may still be on their way.
 fn is_recent(group: &Group, now: Timestamp) -> bool {
     let made = group.metadata.creation_timestamp.as_ref();
     made.is_some_and(|made| now.duration_since(made.0) < NEW_GROUP_GRACE)

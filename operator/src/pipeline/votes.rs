@@ -1,4 +1,5 @@
-//! Compares each chain with its manifest, and collects the facts that votes and leases are decided on.
+//! Plans the local agencies' votes by comparing each group's on-chain state with its manifest. Also collects the input
+//! for planning leases, the on-chain permissions to restart a node.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +13,12 @@ use crate::name::GroupName;
 use crate::plan::disruption::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
 use crate::transaction::ChainTarget;
 
-/// Acts in one plan, in equal shares for the groups. Each seat votes on each entry in each group; later plans have the remaining acts.
+/// The maximum number of vote transactions in one plan, divided equally among the groups. Each seat votes on each entry
+/// in each group, so there can be many. Later plans contain the rest.
 const ACTS_MAX: usize = 4096;
 
 impl Outcomes {
-    /// Every group with a chain view.
+    /// Iterates over the planned groups whose on-chain governance state has been observed, each with that state.
     pub(crate) fn chains<'a>(&'a self, ctx: &Context<'a>) -> impl Iterator<Item = (&'a GroupFacts, GroupChain<'a>)> {
         let ctx = *ctx;
         self.groups.values().flatten().filter_map(move |group| {
@@ -33,7 +35,7 @@ impl Outcomes {
         }
     }
 
-    /// Compares each chain view with its group's manifest.
+    /// Plans the votes for each group, by comparing its observed on-chain state with `spec.agreed`.
     pub(super) fn vote_plans(&self, ctx: &Context<'_>, voters: &[Voter]) -> BTreeMap<GroupName, VotePlan> {
         let share = ACTS_MAX.div_ceil(self.groups.len().max(1));
         let vote_plans = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
@@ -55,7 +57,7 @@ impl Outcomes {
         vote_plans.collect()
     }
 
-    /// The requests of other agencies in a group.
+    /// Returns the changes that external agencies have requested in a group.
     fn requests(&self, group: &GroupName) -> Vec<AgencyRequest> {
         let others = self.agencies.values().flatten();
         let asking = others.flat_map(|agency| agency.requests.iter().map(move |requests| (&agency.name, requests)));
@@ -71,7 +73,8 @@ impl Outcomes {
             .collect()
     }
 
-    /// The facts on which leases are decided.
+    /// Collects the input for planning restart leases: the groups' on-chain state, the local nodes and the local
+    /// agencies' accounts.
     pub(super) fn lease_context<'a>(
         &'a self,
         ctx: &Context<'a>,
@@ -95,7 +98,7 @@ impl Outcomes {
         }
     }
 
-    /// The own agencies whose governance key is here.
+    /// Lists the local agencies whose governance key is available, with their accounts and approval modes.
     pub(super) fn voters(&self, ctx: &Context<'_>) -> impl Iterator<Item = Voter> {
         let own = ctx
             .manifests

@@ -1,4 +1,5 @@
-//! The agents of bridges: how they should run, and what is seen of them.
+//! The desired and the observed state of bridge agents. An agent is the process with which one agency signs and
+//! delivers a bridge's transfers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,61 +11,68 @@ use serde::Serialize;
 use crate::name::{AgentName, NodeName};
 use crate::plan::PodProblem;
 
-/// The key in an agent's folder.
+/// The name of the private key file in a bridge agent's folder.
 pub const KEY_FILE: &str = "agent.key";
-/// The foreign endpoints in an agent's folder, and their key in a Secret.
+/// The name of the file with the foreign chain's RPC URLs in a bridge agent's folder. It is also the key of that entry
+/// in the Secret.
 pub const URLS_FILE: &str = "urls";
-/// The agents that one namespace may run. Each has a copy of its allow-list, so that small manifests could ask for gigabytes (ADR 0050).
+/// The maximum number of bridge agents in one namespace. Each has a copy of its allow list, so small manifests could
+/// otherwise demand gigabytes (ADR 0050).
 pub const AGENTS_MAX: usize = 64;
 
-/// The characters that are kept of each text of an agent.
+/// The number of characters to which each message from a bridge agent is truncated.
 const TEXT_CHARS_MAX: usize = 480;
-/// More than the contracts hold on one side.
+/// The maximum number of validators per chain that is kept from a bridge agent's report. It exceeds what the contracts
+/// can hold.
 const VALIDATORS_MAX: usize = 64;
 
-/// The agents that may run; any other is stopped. One without a value cannot be planned now, and stays as it is.
+/// The desired bridge agents. An agent that is not in the map is stopped. `None` means that the agent cannot be planned
+/// now and is left unchanged.
 pub type Agents = BTreeMap<AgentName, Option<Agent>>;
 
-/// The admin token of a node with a plain port, in an agent's folder.
+/// Returns the name of the file in a bridge agent's folder that holds a node's admin token. The token is needed if the
+/// node's RPC port has no TLS.
 pub fn token_file(node: &NodeName) -> String {
     format!("{node}.token")
 }
 
-/// An agent that should run. Beside its configuration, its folder needs its key, the URLs, and either the agency's [`crate::sdk`] files for
-/// TLS or the [`token_file`] of each of its nodes.
+/// A bridge agent that should run. Besides the configuration, its folder needs its key, the foreign chain's URLs, and
+/// either the agency's [`crate::sdk`] files for TLS or the [`token_file`] of each of its nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Agent {
     pub config: Config,
-    /// The Secret with [`URLS_FILE`]; none if the foreign chain is a group.
+    /// The name of the Secret with the foreign chain's RPC URLs ([`URLS_FILE`]), or `None` if the foreign chain is a
+    /// group.
     pub endpoints_secret: Option<String>,
-    /// The nodes that it asks.
+    /// The local nodes to which the agent sends RPC requests.
     pub nodes: BTreeSet<NodeName>,
 }
 
-/// An agent as the edge finds it.
+/// The observed state of a bridge agent's process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ObservedAgent {
-    /// Its process does not run, for this cause if one is known.
+    /// The agent's process is not running. The value is the cause, if one is known.
     Stopped(Option<PodProblem>),
-    /// It runs and has not answered.
+    /// The agent's process is running, but has not answered the status request.
     Silent,
     Reports(AgentReport),
 }
 
-/// The part of an agent's status that does not change with every block, bounded: a tenant can answer in the place of its agents.
+/// The part of a bridge agent's status that does not change with every block. Its size is bounded, because a tenant of
+/// the cluster can forge its agents' answers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AgentReport {
-    /// The gravest problem that keeps it from working.
+    /// The most serious problem that keeps the agent from working, if any.
     pub obstacle: Option<Problem>,
-    /// The gravest of the others.
+    /// The most serious problem that does not keep the agent from working, if any.
     pub warning: Option<Problem>,
-    /// The changes of the contracts that wait for signatures or for their execution, in words.
+    /// Descriptions of the changes to the bridge's contracts that wait for signatures or for execution.
     pub changes: Vec<String>,
-    /// None until it has read both chains.
+    /// The current settings of the bridge's contracts on each chain, or `None` until the agent has read both chains.
     pub in_force: Option<Sides<InForce>>,
 }
 
-/// The settings of one side that an agent reports in full.
+/// The current settings of a bridge's contracts on one of its two chains, as an agent reports them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct InForce {
     pub validators: BTreeSet<Address>,
@@ -108,7 +116,8 @@ impl From<&Status> for AgentReport {
     }
 }
 
-/// Endpoints and contracts choose parts of these texts, and they end up on terminals.
+/// Replaces control characters in an agent's message and truncates it. Untrusted endpoints and contracts choose parts
+/// of these messages, which are shown on terminals.
 fn plain(text: &str) -> String {
     printable(&shortened(text, TEXT_CHARS_MAX))
 }

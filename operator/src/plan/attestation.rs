@@ -1,4 +1,5 @@
-//! Existing and pending attestations of local agencies and the registrar.
+//! The stored form of attestations, and the orders to create new ones. An attestation is a numbered signature of a
+//! local agency or the registrar over public data.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +11,18 @@ use serde::{Deserialize, Serialize};
 use crate::pki::{PrivateKey, signature};
 use crate::plan::Identity;
 
-/// An agency's latest attestation of one object.
+/// The stored form of a key's latest signature over one object's public data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AttestationRecord {
-    /// The number of the signature.
+    /// The attestation's sequence number, which increases whenever the signed data changes.
     pub sequence: i64,
-    /// The fingerprint of the facts that were signed: others need a new signature.
+    /// The hash of the signed data. A new signature is needed when the current data has another hash.
     pub facts: B256,
-    /// r and s, 128 hex digits.
+    /// The signature's values r and s, as 128 hex digits.
     pub signature: String,
-    /// The last trust report of an agency's nodes, reused while they do not answer. It is written together with the signature, so that a
-    /// crash cannot separate them.
+    /// The signed report of which certificates the agency's nodes trust, reused while they do not answer. It is written
+    /// together with the signature, so that a crash cannot separate them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
     /// The checkpoint that was signed with a genesis hash. It is reused until the group's sealers or recoveries change.
@@ -30,7 +31,7 @@ pub struct AttestationRecord {
 }
 
 impl AttestationRecord {
-    /// As manifests carry it.
+    /// Returns the sequence number and signature in the form that manifests use.
     pub fn attestation(&self) -> Attestation {
         Attestation {
             sequence: self.sequence,
@@ -45,59 +46,62 @@ impl AttestationRecord {
 pub struct Attestations(pub BTreeMap<String, AttestationRecord>);
 
 impl Attestations {
-    /// Read from a record. One that cannot be read is as none: everything is signed again, with the numbers statuses remember.
+    /// Parses stored attestations from JSON. Malformed text gives an empty set, so everything is signed again,
+    /// continuing from the sequence numbers in the statuses.
     pub fn read(text: &str) -> Self {
         serde_json::from_str(text).unwrap_or_default()
     }
 
-    /// The record.
+    /// Serialises the attestations as JSON for storage.
     pub fn to_text(&self) -> String {
-        // Texts and numbers only: there is nothing that JSON could not hold.
+        // Serialisation cannot fail, because the values are only strings and numbers.
         serde_json::to_string_pretty(self).unwrap_or_default()
     }
 }
 
-/// One statement to sign.
+/// A message that needs a signature, with the data to store beside that signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct UnsignedStatement {
-    /// `Kind/name` of the object.
+    /// The object that the statement is about, as `Kind/name`.
     pub object: String,
-    /// The number of the signature.
+    /// The sequence number of the new attestation.
     pub sequence: i64,
-    /// The fingerprint of the facts.
+    /// The hash of the data to sign, which is stored to detect later changes.
     pub facts: B256,
     /// The bytes to sign; the key's edition determines the hash.
     pub message: Bytes,
-    /// The trust report of the agency's nodes, if the facts include one.
+    /// The report of which certificates the agency's nodes trust, if the statement includes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// The checkpoint of a group, if the facts include one.
+    /// The text of a group's checkpoint, if the statement includes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<String>,
 }
 
-/// Statements for a key to sign, and what stays of its record.
+/// An instruction to sign statements with one key, and to store the signatures with that key's existing attestations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AttestationOrder {
-    /// An agency's key or the chain key.
+    /// The identity whose key signs: an agency's key or the chain key.
     pub signer: Identity,
     /// The signer's existing attestations.
     pub before: Attestations,
     pub unsigned: Vec<UnsignedStatement>,
 }
 
-/// A key that attests nothing.
+/// The error for an attempt to sign an attestation with the wrong kind of key, such as an account key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key is an account's; accepted: the key that the agency's certificate is over")]
 pub struct AttestationKeyError;
 
 impl AttestationOrder {
-    /// The record with everything signed. The same order gives the same record.
+    /// Signs all statements with `key`, and returns the existing attestations updated with the new ones. The result is
+    /// deterministic.
     ///
     /// # Errors
-    /// The key cannot sign.
+    ///
+    /// Fails if `key` is of a kind that cannot sign attestations.
     pub fn sign(&self, key: &PrivateKey) -> Result<Attestations, AttestationKeyError> {
         let mut all = self.before.clone();
         for wanted in &self.unsigned {

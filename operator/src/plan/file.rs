@@ -1,4 +1,4 @@
-//! Files a node reads.
+//! The desired and the observed contents of the files in a node's folder.
 
 use std::fmt;
 
@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use crate::name::NodeName;
 use crate::plan::Identity;
 
-/// Which file: the owning node's folder (that of `config.ini`) and a path below it.
+/// Identifies a file by its node and its path within that node's folder, the folder that contains `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileRef {
     pub node: NodeName,
-    /// The path below the node's folder, such as `config.ini` or `conf/node.crt`. Made of constants and numbers only: nothing
-    /// from a manifest is in it.
+    /// The path within the node's folder, such as `config.ini` or `conf/node.crt`. It is built from constants and
+    /// numbers only, and never contains text from a manifest.
     pub path: String,
 }
 
@@ -24,13 +24,13 @@ impl fmt::Display for FileRef {
     }
 }
 
-/// Returns whether a path names a `group.N.checkpoint` or one of the two files beside it. Unlike a node's other files, these cannot be
-/// derived from manifests.
+/// Returns whether a path names a `group.N.checkpoint` file or its `-origin` or `-former` companion. Unlike a node's
+/// other files, these cannot be derived from manifests.
 pub fn is_checkpoint_record(path: &str) -> bool {
     path.ends_with(".checkpoint") || path.ends_with(".checkpoint-origin") || path.ends_with(".checkpoint-former")
 }
 
-/// A file as it should be.
+/// A file that a node should have: its location and desired content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct File {
     pub at: FileRef,
@@ -51,11 +51,11 @@ pub enum FileContent {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ObservedFile {
-    /// Text with this digest.
+    /// A text file whose content has this digest.
     Text(FileDigest),
     /// A private key file that holds the same key as this identity's.
     PrivateKey(Identity),
-    /// Something that is not what the last apply wrote, or cannot be read.
+    /// A file that is unreadable, or is not what the operator last wrote.
     Other,
 }
 
@@ -64,14 +64,15 @@ pub enum ObservedFile {
 pub struct FileDigest(pub B256);
 
 impl FileDigest {
-    /// The digest of a text.
+    /// Computes the Keccak-256 digest of a text.
     pub fn of(text: &str) -> Self {
         Self(keccak256(text))
     }
 }
 
 impl File {
-    /// Whether what is observed is this file already.
+    /// Returns whether the observed file already has the desired content. `observed` is `None` if the file does not
+    /// exist.
     pub fn is_at_rest(&self, observed: Option<&ObservedFile>) -> bool {
         match (&self.content, observed) {
             (FileContent::Text(text), Some(ObservedFile::Text(digest))) => FileDigest::of(text) == *digest,

@@ -1,4 +1,5 @@
-//! Identities: keys that are made once, and the certificates over them.
+//! Types for keys and certificates. An `Identity` names a private key without containing it. The `…Order` types
+//! instruct the edge to generate a key, create a signing request or issue a certificate.
 
 use std::fmt;
 
@@ -10,62 +11,64 @@ use serde::{Deserialize, Serialize};
 use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName};
 use crate::pki::profile::Profile;
 
-/// The owner of a key within one namespace. At most one key ever exists per identity.
+/// Names a private key within one namespace by its role and its owner. At most one key ever exists per identity.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Identity {
-    /// A chain key of a consortium: signs agency certificates. Only where the registrar is.
+    /// A consortium's root key (chain key), which signs agency certificates. It exists only in the registrar's
+    /// namespace.
     ChainCa(ChainKeyName),
-    /// An agency's key: signs its nodes' certificates and its attestations, and its clients' certificates where these are under the
-    /// chain.
+    /// An agency's main key. It signs the agency's attestations, its nodes' certificates and, in the standard edition,
+    /// its client certificates.
     AgencyCa(AgencyName),
-    /// The agency's account on the chain: votes. A key without a certificate.
+    /// The key of the account with which an agency votes. It has no certificate.
     Governance(AgencyName),
-    /// The client identity of the agency's applications.
+    /// The TLS client key of the agency's applications.
     Sdk(AgencyName),
-    /// The client identity that administers the agency's nodes.
+    /// The TLS client key for administering the agency's nodes.
     Admin(AgencyName),
-    /// A node: its public key is the nodeID.
+    /// A node's main key, whose public key is the nodeID.
     Node(NodeName),
-    /// An agency's client authority, where clients are not under the chain ([`crate::clients`]): signs itself, its sdk and admin
-    /// certificates and those of its nodes' listeners.
+    /// An agency's separate, self-signed certificate authority for RPC in the SM edition ([`crate::clients`]). It
+    /// issues the sdk and admin certificates, and those of the nodes' RPC listeners.
     ClientAuthority(AgencyName),
-    /// The identity that a node's listener presents to clients, if separate from the node's.
+    /// The TLS server key of a node's RPC listener in the SM edition, where clients cannot use the node's main
+    /// certificate.
     Listener(NodeName),
-    /// The identity that a node's channel presents to clients that know only secp256k1 (ADR 0072).
+    /// The TLS server key of a node's channel port, for FISCO SDKs that support only secp256k1 (ADR 0072).
     Channel(NodeName),
-    /// The account with which a bridge's agent signs, on both chains. A key without a certificate.
+    /// The key of the account with which a bridge agent signs on both chains. It has no certificate.
     Agent(AgentName),
 }
 
-/// The role of an identity; the first half of its text form.
+/// The role of a key, without its owner. It is the first part of an identity's text form, `kind/owner`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum IdentityKind {
-    /// [`Identity::ChainCa`].
+    /// A consortium's root key ([`Identity::ChainCa`]).
     ChainCa,
-    /// [`Identity::AgencyCa`].
+    /// The key of an agency's certificate authority ([`Identity::AgencyCa`]).
     AgencyCa,
-    /// [`Identity::Governance`].
+    /// The key of an agency's voting account ([`Identity::Governance`]).
     Governance,
-    /// [`Identity::Sdk`].
+    /// The TLS client key of an agency's applications ([`Identity::Sdk`]).
     Sdk,
-    /// [`Identity::Admin`].
+    /// The TLS client key of an agency's administrators ([`Identity::Admin`]).
     Admin,
-    /// [`Identity::Node`].
+    /// A node's main key ([`Identity::Node`]).
     Node,
-    /// [`Identity::ClientAuthority`].
+    /// The key of an agency's separate certificate authority for RPC ([`Identity::ClientAuthority`]).
     ClientAuthority,
-    /// [`Identity::Listener`].
+    /// The separate TLS key of a node's RPC listener ([`Identity::Listener`]).
     Listener,
-    /// [`Identity::Channel`].
+    /// The secp256k1 TLS key of a node's port for FISCO SDKs ([`Identity::Channel`]).
     Channel,
-    /// [`Identity::Agent`].
+    /// The account key of a bridge agent ([`Identity::Agent`]).
     Agent,
 }
 
 impl IdentityKind {
-    /// Every kind.
+    /// All kinds of identity, in the order of their declaration.
     pub const ALL: [Self; 10] = [
         Self::ChainCa,
         Self::AgencyCa,
@@ -79,7 +82,7 @@ impl IdentityKind {
         Self::Agent,
     ];
 
-    /// `chain-ca`, `agency-ca`, `governance`, `sdk`, `admin`, `node`, `client-authority`, `listener`, `channel` or `agent`.
+    /// Returns the kind's name in kebab case, such as `chain-ca` or `node`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ChainCa => "chain-ca",
@@ -95,11 +98,13 @@ impl IdentityKind {
         }
     }
 
-    /// Whether a lost key can be generated again: it is recorded nowhere, and its certificate can be reissued at any time.
+    /// Returns whether a lost key of this kind may be generated again. This holds for keys that are recorded nowhere,
+    /// and whose certificate can be reissued at any time.
     pub const fn is_replaceable(self) -> bool {
         matches!(self, Self::Sdk | Self::Admin | Self::Channel)
     }
 
+    /// Returns what keys of this kind are used for.
     pub const fn purpose(self) -> KeyPurpose {
         match self {
             Self::Governance | Self::Agent => KeyPurpose::Account,
@@ -108,7 +113,8 @@ impl IdentityKind {
         }
     }
 
-    /// The kind of its keys in a consortium of this edition. Clients use standard TLS in both.
+    /// Returns the purpose and curve that such a key has in a consortium of the given edition. Keys for TLS with
+    /// clients use standard curves in both editions.
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
             Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel => Cryptography::Standard,
@@ -119,11 +125,13 @@ impl IdentityKind {
 }
 
 impl Identity {
-    /// The chain key every consortium begins with. A key that a person brings has this identity too, whichever it is.
+    /// Returns the identity of a consortium's first chain key. A chain key that the user provides always has this
+    /// identity, even after it is replaced.
     pub fn first_chain_ca(consortium: ConsortiumName) -> Self {
         Self::ChainCa(ChainKeyName::first(consortium))
     }
 
+    /// Returns the identity's role, without its owner.
     pub const fn kind(&self) -> IdentityKind {
         match self {
             Self::ChainCa(_) => IdentityKind::ChainCa,
@@ -139,7 +147,7 @@ impl Identity {
         }
     }
 
-    /// The name of the object it belongs to.
+    /// Returns the name of the key's owner, such as a Node or an Agency.
     pub fn owner(&self) -> &str {
         match self {
             Self::ChainCa(name) => name.as_str(),
@@ -153,13 +161,14 @@ impl Identity {
         }
     }
 
+    /// Returns what the identity's key is used for.
     pub const fn purpose(&self) -> KeyPurpose {
         self.kind().purpose()
     }
 }
 
 impl fmt::Display for Identity {
-    /// `kind/owner`, such as `node/node-0`.
+    /// Formats the identity as `kind/owner`, such as `node/node-0`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.kind().as_str(), self.owner())
     }
@@ -169,11 +178,11 @@ impl fmt::Display for Identity {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyPurpose {
-    /// Certificates are over it.
+    /// The key has an X.509 certificate, and identifies an authority, a node or a client.
     Identity,
-    /// Its address signs transactions.
+    /// The key controls an account and signs transactions.
     Account,
-    /// A certificate is over it, and it signs nothing but the handshakes of a channel.
+    /// The key has a certificate, and signs only TLS handshakes on the channel port for FISCO SDKs.
     Channel,
 }
 
@@ -181,20 +190,20 @@ pub enum KeyPurpose {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyKind {
-    /// NIST P-256: identities of the standard edition.
+    /// A NIST P-256 key, used with certificates in the standard edition.
     P256,
-    /// secp256k1: accounts of the standard edition.
+    /// A secp256k1 key, used for accounts in the standard edition.
     Secp256k1,
-    /// SM2: identities of the SM edition.
+    /// An SM2 key, used with certificates in the SM edition.
     Sm2,
-    /// SM2: accounts of the SM edition.
+    /// An SM2 key, used for accounts in the SM edition.
     Sm2Account,
-    /// secp256k1: channels of both editions.
+    /// A secp256k1 key, used for TLS with FISCO SDKs in both editions.
     Secp256k1Channel,
 }
 
 impl KeyKind {
-    /// The kind of keys that an edition has for a purpose.
+    /// Returns the kind of key that the given edition uses for `purpose`.
     pub const fn new(purpose: KeyPurpose, cryptography: Cryptography) -> Self {
         match (purpose, cryptography) {
             (KeyPurpose::Identity, Cryptography::Standard) => Self::P256,
@@ -205,6 +214,7 @@ impl KeyKind {
         }
     }
 
+    /// Returns what keys of this kind are used for.
     pub const fn purpose(self) -> KeyPurpose {
         match self {
             Self::P256 | Self::Sm2 => KeyPurpose::Identity,
@@ -213,7 +223,7 @@ impl KeyKind {
         }
     }
 
-    /// The edition that this kind of key belongs to.
+    /// Returns the edition (standard or SM) that the key's curve belongs to.
     pub const fn cryptography(self) -> Cryptography {
         match self {
             Self::P256 | Self::Secp256k1 | Self::Secp256k1Channel => Cryptography::Standard,
@@ -223,7 +233,7 @@ impl KeyKind {
 }
 
 impl fmt::Display for KeyKind {
-    /// `a P-256 key`: the middle of a sentence.
+    /// Formats the kind as a phrase for use within a sentence, such as `a P-256 key`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::P256 => "a P-256 key",
@@ -233,20 +243,20 @@ impl fmt::Display for KeyKind {
     }
 }
 
-/// The public half of a key, with the edition that its curve belongs to.
+/// A public key or account address, with the edition that its curve belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PublicKey {
-    /// A point X‖Y that certificates are over; of a node it is the nodeID.
+    /// The public key in a certificate, as the curve point X‖Y. For a node, this is the nodeID.
     Identity(Cryptography, NodeId),
     /// The address of an account.
     Account(Cryptography, Address),
-    /// A point X‖Y of secp256k1.
+    /// The public key for TLS with FISCO SDKs, as the point X‖Y on secp256k1.
     Channel(NodeId),
 }
 
 impl PublicKey {
-    /// Its purpose and curve.
+    /// Returns the key's purpose and curve.
     pub const fn kind(&self) -> KeyKind {
         match self {
             Self::Identity(cryptography, _) => KeyKind::new(KeyPurpose::Identity, *cryptography),
@@ -255,7 +265,7 @@ impl PublicKey {
         }
     }
 
-    /// The point of an identity.
+    /// Returns the public key as the curve point X‖Y, or `None` for an account or a channel key.
     pub const fn node_id(&self) -> Option<NodeId> {
         match self {
             Self::Identity(_, id) => Some(*id),
@@ -263,7 +273,7 @@ impl PublicKey {
         }
     }
 
-    /// The point of any key that a certificate can be over.
+    /// Returns the public key as the curve point X‖Y, or `None` for an account, of which only the address is known.
     pub const fn point(&self) -> Option<NodeId> {
         match self {
             Self::Identity(_, point) | Self::Channel(point) => Some(*point),
@@ -271,7 +281,7 @@ impl PublicKey {
         }
     }
 
-    /// The address of an account.
+    /// Returns the address if this is an account's key, and `None` otherwise.
     pub const fn account(&self) -> Option<Address> {
         match self {
             Self::Account(_, address) => Some(*address),
@@ -280,16 +290,16 @@ impl PublicKey {
     }
 }
 
-/// A key to make: once, with the operating system's randomness, kept where only this namespace reads it. "Already exists" is
-/// read back, never overwritten (spec/safety.md 1).
+/// An instruction to generate a private key from the operating system's randomness, and to store it where only this
+/// namespace can read it. If the key already exists, it is read back and never overwritten (spec/safety.md 1).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct KeyOrder {
     pub identity: Identity,
-    /// Its purpose and curve.
+    /// The purpose and curve of the key to generate.
     pub kind: KeyKind,
 }
 
-/// A certificate signing request to make, for an agency whose chain key is elsewhere.
+/// An instruction to create a certificate signing request, for an agency whose registrar is in another namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RequestOrder {
     /// The agency's key, which exists and signs the request.
@@ -298,29 +308,30 @@ pub struct RequestOrder {
     pub common_name: String,
     /// The subject's organisation: the consortium's name.
     pub organization: String,
-    /// Goes into the request, so that the registrar's signature covers it.
+    /// The agency's voting account. It is included in the request, so that the registrar's signature covers it.
     pub governance_account: Address,
 }
 
-/// A certificate to issue. The key of the subject exists already and stays: renewal changes dates and serial only.
+/// An instruction to issue a certificate for an existing key. A renewal keeps the key, and changes only the dates and
+/// the serial number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CertificateOrder {
     pub subject: Identity,
-    /// Equal to the subject for the chain certificate.
+    /// The identity whose key signs the certificate. It equals `subject` for a self-signed certificate.
     pub issuer: Identity,
-    /// Extensions and role.
+    /// The certificate's role, organisation and governance account, which determine its X.509 extensions.
     pub profile: Profile,
     /// The subject's common name.
     pub common_name: String,
-    /// First moment of validity.
+    /// The start of the certificate's validity period.
     pub not_before: Timestamp,
-    /// Last moment of validity.
+    /// The end of the certificate's validity period.
     pub not_after: Timestamp,
-    /// DNS names of the subject.
+    /// The DNS names for which the certificate is valid.
     pub dns_names: Vec<String>,
-    /// The subject's request in PEM, when its key is not in this namespace. It has been verified.
+    /// The subject's verified signing request in PEM, if its private key is not in this namespace.
     pub request: Option<String>,
-    /// Why it is issued now.
+    /// The reason why a new certificate is needed.
     pub reason: IssueReason,
 }
 
@@ -328,14 +339,14 @@ pub struct CertificateOrder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssueReason {
-    /// There is none yet.
+    /// The key has no certificate yet.
     First,
-    /// The present one has reached its renewal moment.
+    /// The current certificate is due for renewal.
     Renewal,
-    /// The present one begins in the future: it was issued by a clock that was ahead.
+    /// The current certificate's validity starts in the future, because the clock was ahead when it was issued.
     NotYetValid,
-    /// The certificate above it changed.
+    /// The current certificate does not verify under the issuer's current certificate.
     IssuerChanged,
-    /// The present one does not say what it should.
+    /// The current certificate has the wrong role, subject, governance account or DNS names.
     ProfileChanged,
 }

@@ -1,15 +1,17 @@
-//! The plan of one namespace: comparable domain values, which an edge lowers to folders and processes or to Kubernetes
-//! objects. Nothing here names Kubernetes, a socket, a disk or a clock.
+//! The input and output types of planning.
+//!
+//! A plan consists of plain values that can be compared. An *edge*, the code that performs I/O, translates it into
+//! folders and processes or into Kubernetes objects. Nothing here accesses Kubernetes, a socket, a disk or a clock.
 //!
 //! ```text
-//! manifests ─┐                          ┌─ desired: everything as it should be (a Kubernetes edge applies it whole)
-//! observed ──┼─▶ plan_namespace ─▶ plan ┼─ steps:   the difference, in order   (a local edge carries it out)
-//! placement ─┤                          ├─ disruptions and what blocks them
+//! manifests ─┐                          ┌─ desired:     the whole desired state (applied on Kubernetes)
+//! observed ──┼─▶ plan_namespace ─▶ plan ┼─ steps:       the actions that lead there (applied on one machine)
+//! placement ─┤                          ├─ disruptions: pending restarts, and what blocks them
 //! now ───────┘                          └─ statuses
 //! ```
 //!
-//! A plan holds what can be done *now*: keys first, then certificates over them, then genesis, then files, then processes.
-//! An edge applies the steps, observes again and plans again; a plan without steps is the fix point.
+//! A plan holds only what can be done now: first keys, then their certificates, then the genesis, files and processes.
+//! An edge applies the steps, observes again and plans again, until a plan has no steps.
 
 pub mod agent;
 pub mod attestation;
@@ -52,22 +54,25 @@ use crate::status::{ObjectRef, ObjectStatus};
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct NamespacePlan {
     pub namespace: Namespace,
-    /// Everything as it should be, as far as it can be known now.
+    /// The desired state of the namespace, as far as it can be determined now.
     pub desired: Desired,
-    /// The difference to what is, in order.
+    /// The actions that lead from the observed state towards the desired state, in the order of execution.
     pub steps: Vec<Step>,
-    /// Nodes that wait for their turn to be disturbed.
+    /// The nodes that need to be restarted, stopped or evicted, each with the decision whether that may happen now.
     pub disruptions: Vec<Disruption>,
-    /// The acts of local agencies, repeated until the chains reflect them.
+    /// The governance transactions, such as votes, that local agencies should send. Each plan repeats them until the
+    /// chain reflects them.
     pub acts: Vec<Act>,
-    /// The leases that own agencies have on the chains, or wait for: they are given back when their nodes are in sync again.
+    /// The on-chain restart leases that local agencies hold or wait for. A lease is returned when its node is in sync
+    /// again.
     pub leases: Vec<HeldLease>,
-    /// The statuses of all objects.
+    /// The status to write for each object of the namespace.
     pub statuses: Vec<ObjectStatus>,
 }
 
 impl NamespacePlan {
-    /// Whether a certificate is issued anew because of what the clock says.
+    /// Returns whether the plan reissues a certificate because of the current time: it is due for renewal or not yet
+    /// valid.
     pub fn renews_by_date(&self) -> bool {
         let is_by_date = |reason| matches!(reason, IssueReason::Renewal | IssueReason::NotYetValid);
         self.steps
@@ -75,48 +80,52 @@ impl NamespacePlan {
             .any(|step| matches!(step, Step::IssueCertificate(order) if is_by_date(order.reason)))
     }
 
-    /// Whether there is nothing to do.
+    /// Returns whether the plan has no steps to apply.
     pub fn is_at_rest(&self) -> bool {
         self.steps.is_empty()
     }
 }
 
-/// Everything as it should be.
+/// The desired state of a namespace: its keys, genesis records, files, processes and bridge agents.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Desired {
-    /// Every identity whose key belongs to this namespace, whether made yet or not.
+    /// All identities whose private key belongs in this namespace, including keys that are not generated yet.
     pub identities: Vec<Identity>,
-    /// Every genesis that is known: recorded, or to be recorded.
+    /// The genesis of each group, whether it is already recorded or still has to be.
     pub genesis: Vec<GenesisRecord>,
-    /// Every file of every own node whose identity is complete.
+    /// The files of all local nodes whose keys and certificates exist.
     pub files: Vec<File>,
-    /// Every own node that can run.
+    /// The process settings of each local node that can run.
     pub processes: Vec<Process>,
-    /// Those of them that are suspended and have had their turn to stop. They keep everything but their process.
+    /// The nodes in `processes` that are suspended and have been allowed to stop. They keep everything but their
+    /// running process.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub suspended: BTreeSet<NodeName>,
-    /// Those of them that have a connection to a store.
+    /// The storage settings of each node in `processes` that connects to an external database.
     pub stores: BTreeMap<NodeName, DesiredStore>,
-    /// The Secrets that people give them.
+    /// The user-provided Secrets whose contents each node receives as files.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub secrets: BTreeMap<NodeName, Vec<GivenSecret>>,
-    /// The network around them.
+    /// The addresses and peers of each node in `processes`.
     pub network: Vec<NodeNetwork>,
-    /// The agents of bridges. They keep no state and take no turns, so an edge brings them about without steps.
+    /// The desired bridge agents. They are stateless and need no rolling restart, so they are applied directly and have
+    /// no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub agents: agent::Agents,
-    /// The chain certificates in PEM that each consortium trusts, the one that signs now first.
+    /// The chain certificates that each consortium trusts, in PEM and with the issuing one first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
-    /// The records of gossiped bundles ([`Observed::bundles`]).
+    /// The newest gossiped bundle of each agency, to be stored and later observed as [`Observed::bundles`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bundles: BTreeMap<crate::name::AgencyName, crate::bundle_gossip::Record>,
-    /// The specs that hold, as JSON, to go back to ([`Observed::accepted`]).
+    /// Each object's spec in force, as JSON. It is stored as the fallback for a later invalid edit
+    /// ([`Observed::accepted`]).
     #[serde(serialize_with = "by_text")]
     pub accepted: BTreeMap<ObjectRef, String>,
 }
 
 impl Desired {
-    /// Whether the store holds all that the node needs, so that its disk may be lost and its process may be succeeded while it still runs.
+    /// Returns whether all the node's ledgers are in its external database. Its disk may then be lost, and a
+    /// replacement process may start while the old one still runs.
     pub fn is_stored(&self, node: &NodeName) -> bool {
         self.stores
             .get(node)
@@ -124,27 +133,27 @@ impl Desired {
     }
 }
 
-/// The store of one node.
+/// A node's settings for an external database, and how far its ledgers have moved into or out of that database.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DesiredStore {
-    /// The spec that is in force.
+    /// The Node's `spec.storage` that is in force.
     pub storage: NodeStorage,
     pub phase: StorePhase,
 }
 
-/// JSON's keys are texts.
+/// Serialises the map with each `ObjectRef` as a string, because JSON allows only strings as keys.
 fn by_text<S: Serializer>(accepted: &BTreeMap<ObjectRef, String>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(accepted.iter().map(|(object, spec)| (object.to_string(), spec)))
 }
 
-/// A genesis, rendered once and kept verbatim.
+/// A group's genesis document, which is rendered once and then stored verbatim.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct GenesisRecord {
     pub group: GroupName,
-    /// Its number.
+    /// The group's number.
     pub id: GroupId,
-    /// The hash of the canonical document.
+    /// The genesis hash, computed from `document`.
     pub hash: B256,
-    /// The canonical document.
+    /// The genesis as canonical JSON text.
     pub document: String,
 }

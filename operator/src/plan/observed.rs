@@ -1,4 +1,5 @@
-//! An edge's observations: public facts only. Private keys are represented by their public keys (spec/safety.md 3).
+//! The observed state of a namespace, which the edge collects as the input for planning. It contains only public data:
+//! private keys are represented by their public keys (spec/safety.md 3).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,108 +21,121 @@ use crate::status::{ObjectRef, ObjectStatus};
 /// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
 pub type SecretFaults = BTreeMap<(ObjectRef, GivenSecret), String>;
 
-/// Everything a plan of one namespace depends on beside its manifests and the clock.
+/// The observed state of one namespace: its stored keys and files, its processes, and the reports of its nodes.
+/// Planning compares it with the manifests.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Observed {
-    /// The identities of which anything (key, certificate, request) was found.
+    /// The stored material of each identity for which a key, certificate or signing request was found.
     pub identities: BTreeMap<Identity, ObservedIdentity>,
     /// The recorded canonical genesis documents, verbatim.
     pub genesis: BTreeMap<GroupName, String>,
-    /// The groups that count as ended here once their manifests are gone: on a cluster those whose records say so, on a machine all.
+    /// The groups that count as deliberately ended once their manifest is deleted. On Kubernetes these are the groups
+    /// whose genesis record is annotated as ended; on a single machine, all groups.
     pub ended: BTreeSet<GroupName>,
-    /// Whether a node keeps the files of a group that its plan no longer names, and runs it on: true of folders, false of ConfigMaps.
+    /// Whether a node keeps the files of a group that is no longer in the plan, and so continues to run it. This is
+    /// true for folders and false for ConfigMaps.
     pub keeps_group_files: bool,
-    /// The bytes that all copies of genesis documents may take, as [`cached`](crate::plan::cost::cached) counts them. None without a budget.
+    /// The bytes that all copies of genesis documents may take, as [`cached`](crate::plan::cost::cached) counts them.
+    /// `None` means no limit.
     pub genesis_budget: Option<usize>,
-    /// Ledgers whose genesis file is gone. Only the local edge can see them.
+    /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
-    /// The groups that a node may have run, whatever has become of its folder. Only the local edge records them.
+    /// The groups that a node may have run, even if its folder has since been lost. They are recorded only on a single
+    /// machine.
     pub started: BTreeSet<GroupName>,
-    /// The files of all node folders.
+    /// The files found in the folders of all local nodes.
     pub files: BTreeMap<FileRef, ObservedFile>,
-    /// The contents of the well-formed `group.N.checkpoint` files among them.
+    /// The parsed contents of the nodes' well-formed `group.N.checkpoint` files.
     pub checkpoints: BTreeMap<FileRef, CheckpointFile>,
     /// Nodes whose data folder (volume) exists.
     pub data: BTreeSet<NodeName>,
-    /// Those of them that have left their volume for a store, so that its ledgers are out of date.
+    /// The nodes that have moved their ledgers to an external database, so that the copy on their volume is out of
+    /// date.
     pub superseded: BTreeSet<NodeName>,
-    /// The stores of each node that has answered.
+    /// The state of each group's external database, as reported by the nodes that answered.
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
-    /// The agents that were started.
+    /// The state of each bridge agent that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
-    /// Processes that run or ran.
+    /// The process of each node that has been started, including processes that have since stopped.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
-    /// How long those processes have lasted.
+    /// The start time and crash history of each node's process.
     pub runs: BTreeMap<NodeName, Run>,
     /// How long one node runs a new image before a second gets it. Zero turns the canary period off.
     pub canary_period: SignedDuration,
-    /// Nodes that the edge has told to stop, whether or not their processes have ended yet.
+    /// The nodes that the operator has told to stop, whether or not their processes have ended yet.
     pub stopping: BTreeSet<NodeName>,
     /// The reports of running nodes. Omits nodes that were not queried or did not answer.
     pub reports: BTreeMap<NodeName, NodeStatus>,
     /// The certificates that running nodes and their peers present to each other.
     pub tls: BTreeMap<NodeName, TlsStatus>,
-    /// From an edge that gives no `reports`: the sealers that participating own nodes see live. Nothing else tells of other agencies' sealers.
+    /// The sealers that local members of each group report as live. This is filled where `reports` is not (on a single
+    /// machine), and is then the only information about other agencies' sealers.
     pub live_sealers: BTreeSet<(GroupId, NodeId)>,
-    /// From the same edge: the groups that nodes report as [opening](GroupStatus::is_opening).
+    /// The groups that each node reports as still [opening](GroupStatus::is_opening). This is filled where `reports` is
+    /// not (on a single machine).
     pub opening: BTreeSet<(NodeName, GroupId)>,
-    /// From the same edge: the reports on each node's groups, from which only checkpoints are taken.
+    /// Each node's reports on its groups, used only to update checkpoints. This is filled where `reports` is not (on a
+    /// single machine).
     pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupStatus>>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
-    /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.
+    /// The on-chain governance state of each group, as reported by local nodes that are in sync. Omits groups without a
+    /// report.
     pub chains: BTreeMap<GroupName, ChainView>,
-    /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
+    /// The votes that removed local nodes from each group, read from those nodes' ledgers. They are fetched only until
+    /// a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
-    /// Nodes the edge has to disturb for its own reasons, such as a machine that is drained.
+    /// The nodes that must be evicted for reasons outside the manifests, such as the drain of their machine.
     pub evictions: BTreeMap<NodeName, DisruptionReason>,
-    /// Nodes to be restarted, each in its turn, although nothing of them has changed.
+    /// The nodes that need a rolling restart although their planned settings have not changed.
     pub restarts: BTreeMap<NodeName, DisruptionReason>,
-    /// Whether the edge asks nodes at all: where it does, a group is usable when they say so.
+    /// Whether the operator polls the nodes for their status. If so, a group's readiness is based on their reports.
     pub queries_nodes: bool,
-    /// Nodes that were asked twice in a row and did not answer: whatever is known of them is of before.
+    /// The nodes that failed to answer two status requests in a row, so that all information about them is stale.
     pub unresponsive: BTreeSet<NodeName>,
-    /// Nodes whose process is ending, or was replaced since they answered last. A new one counts as ready with one group, and may have lost its votes in another.
+    /// The nodes whose process is terminating, or was replaced since their last report. A new process's readiness is
+    /// not enough: it is ready as soon as one group is, and may have lost its votes in another.
     pub unconfirmed: BTreeSet<NodeName>,
-    /// Nodes that somebody else may disturb at this moment because an earlier plan allowed it (an open disruption budget).
+    /// The nodes that others may evict at any moment, because an earlier plan opened their PodDisruptionBudget.
     pub evictable: BTreeSet<NodeName>,
-    /// Nodes whose process could not come back as it should if it were taken away now.
+    /// The nodes that could not start again properly if they were stopped now, each with the reason.
     pub obstructed: BTreeMap<NodeName, Obstruction>,
-    /// The machine that each node runs on, where there are several.
+    /// The name of the machine that each node runs on. Empty outside a cluster.
     pub machines: BTreeMap<NodeName, String>,
-    /// Problems detected by the edge that keep a node's process from running.
+    /// The problems outside the node program, such as a missing image, that keep each node's process from running.
     pub problems: BTreeMap<NodeName, PodProblem>,
-    /// The specs that were accepted last, as JSON: they hold where a manifest was changed into one that does not work.
+    /// The last accepted spec of each object, as JSON. It stays in force if the manifest is edited into an invalid one.
     pub accepted: BTreeMap<ObjectRef, String>,
     /// The stored records of gossiped bundles ([`crate::bundle_gossip::Record`]), verbatim.
     pub bundles: BTreeMap<AgencyName, String>,
-    /// The bundles that own nodes hold beyond those.
+    /// The gossiped bundles fetched from local nodes that are not yet stored in `bundles`.
     pub received: crate::bundle_gossip::Received,
-    /// The statuses written last.
+    /// The most recently written status of each object.
     pub statuses: Vec<ObjectStatus>,
 }
 
-/// Why a node that runs could not come back as it should.
+/// The reason why a running node could not start again properly if it were stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Obstruction {
     pub kind: ObstructionKind,
-    /// The finding and its remedy.
+    /// A description of the problem and its remedy.
     pub message: String,
 }
 
-/// The kinds of obstruction.
+/// The causes that would keep a running node from restarting properly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ObstructionKind {
-    /// Its volume is being deleted and goes with its process, the ledger with it.
+    /// The node's volume is marked for deletion, so the ledger would be lost when the process stops.
     VolumeDeleted,
     /// The node's machine accepts no new process, as is intended during a drain.
     MachineClosed,
-    /// One of its objects has not been accepted, so that a restart would bring a change only in part. It can still be moved.
+    /// One of the node's Kubernetes objects has not been accepted, so a restart would apply a change only in part. The
+    /// node can still be moved to another machine.
     NotAccepted,
-    /// Its next pod would not be admitted on any machine.
+    /// The node's replacement pod would not be admitted on any machine.
     PodRefused,
 }
 
@@ -135,7 +149,7 @@ pub struct PodProblem {
 }
 
 impl PodProblem {
-    /// The remedy for a pod that was not admitted, by the words of whatever refused it.
+    /// Returns advice for a pod that Kubernetes did not admit, chosen by keywords in the refusal message `why`.
     pub fn remedy_for_refusal(why: &str) -> &'static str {
         let mentions = |words: &[&str]| words.iter().any(|word| why.contains(word));
         if mentions(&["security context constraint", "runAsUser", "runAsGroup", "fsGroup"]) {
@@ -152,7 +166,7 @@ impl PodProblem {
         }
     }
 
-    /// The remedy for a pod without a machine, by the scheduler's words.
+    /// Returns advice for an unschedulable pod, chosen by keywords in the scheduler's message `why`.
     pub fn remedy_for_scheduling(why: &str) -> &'static str {
         if why.contains("anti-affinity") {
             "the sealers of a group must stand apart: add a machine or zone that has none of them, or relax spec.template.sealersApart"
@@ -167,19 +181,19 @@ impl PodProblem {
 /// The causes that keep a pod from running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PodProblemKind {
-    /// The image is not there or may not be pulled.
+    /// The container image does not exist, or access to it is denied.
     ImageCannotBePulled,
-    /// The volume finds no place.
+    /// The pod's PersistentVolumeClaim cannot be bound to a volume.
     VolumeCannotBind,
-    /// The volume is bound to a machine that takes no pod.
+    /// The pod's volume is bound to a machine on which the pod cannot be scheduled.
     VolumeOutOfReach,
-    /// The pod was not admitted.
+    /// Kubernetes refused to admit the pod, for example because of a quota or a policy.
     PodRefused,
-    /// Its machine cannot start the pod.
+    /// The pod is scheduled, but its machine cannot start it.
     PodCannotStart,
-    /// The container ends again and again.
+    /// The container exits repeatedly.
     ContainerCrashes,
-    /// No machine takes the pod.
+    /// The scheduler finds no suitable machine for the pod.
     Unschedulable,
 }
 
@@ -189,30 +203,30 @@ pub struct ObservedIdentity {
     pub key: KeyState,
     /// Whether the key is the `tls.key` of a Secret, as cert-manager writes them.
     pub is_tls_pair: bool,
-    /// Its certificate in PEM, the leaf first. [`crate::pki::inspect`] reads it.
+    /// The identity's certificate in PEM, with the leaf first. [`crate::pki::inspect`] parses it.
     pub certificate: Option<String>,
-    /// Its certificate signing request in PEM.
+    /// The identity's certificate signing request in PEM.
     pub request: Option<String>,
     /// The chain certificates stored beside the certificate, in PEM.
     pub trusted: Option<String>,
-    /// Of an agency's key: the record of what it signed for others ([`crate::plan::Attestations`]).
+    /// The stored signatures of an agency's key or a chain key, as JSON ([`crate::plan::Attestations`]).
     pub attestations: Option<String>,
 }
 
-/// Whether a key is there.
+/// Whether an identity's private key exists and is readable.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum KeyState {
     /// No key was found.
     #[default]
     Missing,
-    /// A readable key with this public half.
+    /// The private key is readable, and has this public key.
     Present(PublicKey),
-    /// Something is there that is not a key of the identity's curve; why, without any of its content.
+    /// The stored data is not a key on the identity's curve. The text explains why, without quoting the data.
     Unreadable(String),
 }
 
 impl KeyState {
-    /// The public half of a readable key.
+    /// Returns the public key, or `None` if the private key is missing or unreadable.
     pub const fn public(&self) -> Option<&PublicKey> {
         match self {
             Self::Present(key) => Some(key),
@@ -221,7 +235,7 @@ impl KeyState {
     }
 }
 
-/// A process as the edge knows it.
+/// A node's process as observed: the settings that it was started with, and its current state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedProcess {
     /// The settings with which the process was started.
@@ -229,15 +243,15 @@ pub struct ObservedProcess {
     pub state: ProcessState,
 }
 
-/// The history of a node's process since it was given its image.
+/// The start time and crash history of a node's process since it got its current image.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Run {
-    /// When it started last; none while it does not run.
+    /// The time of the process's latest start, or `None` while it is not running.
     pub since: Option<Timestamp>,
-    /// How it ended last without being asked to, if it did.
+    /// A description of the process's latest unexpected exit, if there was one.
     pub ended: Option<String>,
-    /// Whether it ends again and again.
+    /// Whether the process is in a crash loop.
     pub is_looping: bool,
 }
 
@@ -245,13 +259,13 @@ pub struct Run {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ProcessState {
-    /// Proven stopped: healing it is never refused.
+    /// The process is known to have stopped. Restarting it is always allowed.
     Stopped,
-    /// Alive, not (yet) ready, or readiness could not be asked.
+    /// The process is running, but is not ready or its readiness is unknown.
     Running,
-    /// Alive, in sync and connected.
+    /// The process is running, in sync with its groups and connected to its peers.
     Ready,
 }
 
-/// The endpoints of the own nodes.
+/// The addresses, ports and folders assigned to each local node.
 pub type Placement = BTreeMap<NodeName, Endpoint>;

@@ -1,4 +1,4 @@
-//! Running nodes and how they reach each other.
+//! Types that describe how a node runs: its process settings, container, addresses, folders and peers.
 
 pub use althing_types::config::Ports;
 use althing_types::{B256, GroupId, NodeId};
@@ -7,37 +7,40 @@ use serde::{Deserialize, Serialize};
 use crate::name::{AgencyName, GroupName, Namespace, NodeName};
 use crate::plan::DisruptionReason;
 
-/// A node that should run.
+/// The settings with which a node's process runs or should run.
 ///
-/// Comparable, but not by equality alone: [`Process::needs_restart`] says which differences a running node takes up by itself
-/// and which only a restart makes good.
+/// A running node applies some changes by itself, so use [`Process::needs_restart`] instead of equality to decide on a
+/// restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Process {
     pub namespace: Namespace,
-    /// Its name.
+    /// The name of the Node that the process runs.
     pub node: NodeName,
     pub agency: AgencyName,
-    /// Its identity. The node refuses to start with another key, and so does the plan.
+    /// The node's public key. Both the node and the plan refuse to start it with a different key.
     pub node_id: NodeId,
-    /// Where it listens.
+    /// The ports on which the node listens.
     pub ports: Ports,
-    /// The groups it takes part in, ascending. A running node takes up new ones from its files.
+    /// The groups that the node takes part in, by ascending number. A running node loads new groups from its files
+    /// without a restart.
     pub groups: Vec<ProcessGroup>,
-    /// The container around it, or the program of a plain process ([`Endpoint::container_for`]).
+    /// The node's container settings. For a plain process, the image identifies its executable
+    /// ([`Endpoint::container_for`]).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<Container>,
-    /// Digest of what it reads only at its start beside its groups' files: `config.ini` without its lists. Certificates,
-    /// peers and lists are not in it, because a running node reads them again.
+    /// The digest of the settings in `config.ini` that the node reads only at start-up, and of the names of its
+    /// Secrets. Certificates, peers and allow and deny lists are excluded, because a running node reloads them.
     pub restart_digest: B256,
 }
 
 impl Process {
-    /// Its image or program.
+    /// Returns the node's container image or, for a plain process, the identifier of its executable.
     pub fn image(&self) -> Option<&String> {
         self.container.as_ref()?.image.as_ref()
     }
 
-    /// Why a node that runs as `self` must be restarted to become `wanted`; none when it becomes so by itself.
+    /// Returns why a node that runs with these settings needs a restart to run with `wanted`, or `None` if it needs
+    /// none.
     pub fn needs_restart(&self, wanted: &Self) -> Option<DisruptionReason> {
         if self.container != wanted.container {
             return Some(DisruptionReason::ContainerChanged);
@@ -64,14 +67,15 @@ impl Process {
     }
 }
 
-/// A group of a running node.
+/// A group that a node runs, with the digest of the group's settings on that node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessGroup {
     /// The group's number.
     pub id: GroupId,
     /// The group's name.
     pub name: GroupName,
-    /// Keccak-256 of the text of `group.N.ini`, which a node reads when it takes the group up and not again.
+    /// The Keccak-256 digest of `group.N.ini` without its allowlist. A node reads these settings only when it loads the
+    /// group, so a change needs a restart.
     #[serde(default)]
     pub settings_digest: B256,
 }
@@ -81,10 +85,11 @@ pub struct ProcessGroup {
 pub struct Container {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// `spec.resources` as JSON, its keys in order; none for the usual ones.
+    /// The Node's `spec.resources` as JSON with sorted keys, or `None` for the default resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<String>,
-    /// Digest of the labels, annotations and placement that manifests give its pod; none without any.
+    /// The digest of the labels, annotations and scheduling settings that `spec.template` gives the pod, or `None` if
+    /// there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<B256>,
 }
@@ -102,36 +107,39 @@ impl Container {
     }
 }
 
-/// Where a node listens and lives, and how others find it; chosen by the edge, because only it knows the place.
+/// A node's listen addresses, ports, folders and other settings that depend on the platform (Kubernetes or a single
+/// machine). The platform's edge chooses them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Endpoint {
     /// The address the p2p port is bound to.
     pub p2p_listen: String,
     /// The address the RPC, channel and metrics ports are bound to.
     pub client_listen: String,
-    /// The name or address other nodes dial, without the port.
+    /// The host name or IP address, without the port, at which other nodes connect to this one.
     pub advertise: String,
     pub ports: Ports,
-    /// Where its files are.
+    /// The folders of the node's configuration and data.
     pub folders: Folders,
-    /// The names its certificate holds besides the node's own.
+    /// The DNS names for the node's certificates, in addition to the Node's name.
     pub dns_names: Vec<String>,
     /// The transport security of the RPC port.
     pub rpc_security: RpcSecurity,
-    /// Where its log goes.
+    /// The destination of the node's log.
     pub log: LogTarget,
     /// The default container settings; `None` where nodes run as plain processes.
     pub container: Option<Container>,
-    /// Identifies the program where nodes run as plain processes.
+    /// An identifier of the node's executable, which stands in for the image where nodes run as plain processes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// The images that it may run, each in full or as a prefix before `*`; all when empty.
+    /// The images that the node may run, each as a full name or a prefix followed by `*`. An empty list allows all
+    /// images.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_images: Vec<String>,
 }
 
 impl Endpoint {
-    /// A plain process of this machine: everything on one address and in one folder.
+    /// Creates the endpoint of a node that runs as a plain process, with all ports on `address` and all files in one
+    /// folder.
     pub fn on_machine(address: impl Into<String>, ports: Ports) -> Self {
         let address = address.into();
         Self {
@@ -149,8 +157,8 @@ impl Endpoint {
         }
     }
 
-    /// The container of a node whose manifests ask for this one. A plain process has its program as its image, so that both are upgraded
-    /// by the same rules.
+    /// Returns a node's effective container settings, by merging `declared` with the defaults. For a plain process the
+    /// executable stands in for the image, so that both are upgraded by the same rules.
     pub fn container_for(&self, declared: &Container) -> Option<Container> {
         match &self.container {
             Some(usual) => Some(declared.clone().over(usual)),
@@ -162,18 +170,18 @@ impl Endpoint {
     }
 }
 
-/// The folders of a node as its configuration names them: relative to the folder of `config.ini`, or absolute. Both end
-/// with `/`.
+/// A node's configuration and data folders, each either absolute or relative to the folder of `config.ini`. Both paths
+/// end with `/`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Folders {
-    /// Its certificates and its groups' files.
+    /// The folder with the node's certificates and its groups' configuration files.
     pub configuration: String,
-    /// Its ledgers.
+    /// The folder with the node's ledgers.
     pub data: String,
 }
 
 impl Folders {
-    /// Everything below the node's own folder.
+    /// Returns the layout for a plain process: `conf/` and `data/` within the node's folder.
     pub fn on_machine() -> Self {
         Self {
             configuration: "conf/".to_owned(),
@@ -181,7 +189,7 @@ impl Folders {
         }
     }
 
-    /// A flat read-only folder of configuration, and a volume of data.
+    /// Returns the layout for a container: a flat, read-only configuration folder and a separate data volume.
     pub fn in_container() -> Self {
         Self {
             configuration: "./".to_owned(),
@@ -189,7 +197,7 @@ impl Folders {
         }
     }
 
-    /// The path of a file of the configuration folder, below the folder of `config.ini`.
+    /// Returns the path of `file` in the configuration folder, relative to the folder of `config.ini`.
     pub fn configured(&self, file: &str) -> String {
         format!(
             "{}{file}",
@@ -202,10 +210,11 @@ impl Folders {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RpcSecurity {
-    /// Plain HTTP: for loopback.
+    /// Plain HTTP without TLS, intended for loopback addresses.
     #[default]
     Plain,
-    /// TLS with what serves clients ([`crate::clients`]); a client certificate is verified when one is shown.
+    /// TLS with the node's certificate for clients ([`crate::clients`]). A client certificate is optional, and is
+    /// verified if presented.
     Tls,
 }
 
@@ -213,21 +222,21 @@ pub enum RpcSecurity {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum LogTarget {
-    /// Into files below the node's folder.
+    /// The log is written to files in the node's folder.
     #[default]
     Folder,
-    /// To the console, as JSON; no file is written.
+    /// The log is written to the console as JSON, and not to files.
     Console,
 }
 
-/// Somebody a node dials.
+/// Another node that a node connects to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Peer {
-    /// Its name in this namespace.
+    /// The name of the peer's Node object in this namespace.
     pub node: NodeName,
     /// The nodeID expected at the address; `None` until it is known.
     pub node_id: Option<NodeId>,
-    /// `host:port`, the host a name or an address.
+    /// The peer's address as `host:port`, where the host is a DNS name or an IP address.
     pub address: String,
 }
 
@@ -235,7 +244,7 @@ pub struct Peer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeNetwork {
     pub node: NodeName,
-    /// Where it listens.
+    /// The addresses and ports on which the node listens.
     pub endpoint: Endpoint,
     /// The peers that the node dials, ascending by name.
     pub peers: Vec<Peer>,

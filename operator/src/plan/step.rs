@@ -1,4 +1,4 @@
-//! The difference between what is and what should be, in the order it is to be made up.
+//! The steps of a plan: the individual actions that bring a namespace from its observed state to its desired state.
 
 use std::fmt;
 
@@ -9,36 +9,36 @@ use crate::plan::{
     AttestationOrder, CertificateOrder, File, FileContent, GenesisRecord, KeyOrder, Process, RequestOrder,
 };
 
-/// One thing an edge does.
+/// One action of a plan, such as generating a key, writing a file or restarting a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Step {
-    /// Make a key, once.
+    /// Generate and store a private key. An existing key is never overwritten.
     CreateKey(KeyOrder),
-    /// Make a certificate signing request.
+    /// Create and store a certificate signing request.
     CreateRequest(RequestOrder),
-    /// Issue a certificate and keep it beside the key.
+    /// Issue a certificate and store it with the subject's key.
     IssueCertificate(CertificateOrder),
-    /// Keep a certificate that somebody else issued for a key of this namespace.
+    /// Store a certificate that was issued elsewhere for a key of this namespace.
     StoreCertificate {
         subject: crate::plan::Identity,
         /// The certificate in PEM.
         certificate: String,
     },
-    /// Sign what an own agency gives away, and keep the record of it.
+    /// Sign public data that is shared with other agencies, and store the signatures.
     Attest(AttestationOrder),
-    /// Keep a genesis document for ever.
+    /// Store a group's genesis document permanently.
     RecordGenesis(GenesisRecord),
-    /// Write a file: to a temporary name, synced, renamed.
+    /// Write one of a node's files atomically: write to a temporary name, sync, and rename.
     WriteFile(File),
-    /// Start a node that does not run.
+    /// Start a node that is not running.
     StartProcess(Process),
-    /// Stop the node and start it as given. Allowed by the disruption rules at the moment of planning.
+    /// Stop the node and start it with the given settings. The disruption rules allowed this at the time of planning.
     RestartProcess(Process),
-    /// Keep this as what runs: the node has taken up new groups from its files by itself. Where the record of what runs is
-    /// the process itself, nothing is to be done.
+    /// Update the recorded settings of a running node, which loads new groups from its files without a restart. Nothing
+    /// needs doing on a platform that keeps no separate record of the process.
     AmendProcess(Process),
-    /// Stop a node that is suspended, or that no manifest names any more. Its folder stays (spec/safety.md 2).
+    /// Stop a node that is suspended or whose manifest was deleted. Its folder is kept (spec/safety.md 2).
     StopProcess(NodeName),
 }
 

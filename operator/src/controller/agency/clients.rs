@@ -1,4 +1,5 @@
-//! Certificates of an agency's clients and its nodes' listeners ([`crate::clients`]), issued by the agency or by its client authority.
+//! Plans the certificates of an agency's RPC clients. The agency's key issues them, except in the SM edition, where the
+//! agency has a separate client authority ([`crate::clients`]).
 
 use althing_types::NodeId;
 
@@ -11,7 +12,8 @@ use crate::pki::{Profile, Role};
 use crate::plan::Identity;
 use crate::status::ObjectRef;
 
-/// The client authority where there is one, else the agency.
+/// Returns the issuer of the agency's client certificates: the client authority if its certificate `authority` is
+/// given, and otherwise the agency itself, whose certificate is `own`.
 pub(super) fn issuer<'a>(
     agency: &ValidatedAgency,
     own: &'a Certificate,
@@ -30,7 +32,8 @@ pub(super) fn issuer<'a>(
     }
 }
 
-/// Evidence that a client authority's key has existed: its certificate in the status, and certificates issued under it.
+/// Collects evidence that the key of the agency's client authority has existed, so that a lost key is not replaced. The
+/// evidence is its certificate in the Agency's status, and any certificate that it has issued.
 pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEvidence<NodeId> {
     let recorded = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let recorded = recorded.and_then(|facts| Certificate::read(facts.client_authority.as_deref()?).ok());
@@ -48,8 +51,8 @@ pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEviden
     }
 }
 
-/// The certificate that a client authority signs for itself. It is renewed over the same key, so that clients that trust the one before
-/// trust what is under this one.
+/// Returns the self-signed certificate of the agency's client authority, and orders a new one when needed. A renewal
+/// keeps the key, so clients that trust the previous certificate also accept certificates issued under the new one.
 pub(super) fn authority_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -71,7 +74,7 @@ pub(super) fn authority_certificate(
     certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
-/// The certificate of applications or administrators.
+/// Returns the client certificate for the agency's applications or administrators, and orders a new one when needed.
 pub(super) fn leaf(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,

@@ -1,4 +1,8 @@
-//! An external agency: public facts, accepted when its key has signed them.
+//! Plans an external agency, whose keys are in another namespace.
+//!
+//! The manifest contains only public data, which is accepted if the agency's key has signed it. If a new version is
+//! refused, the last accepted data stays in force. In the registrar's namespace, this module also issues the
+//! certificates of admitted agencies.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +21,7 @@ use crate::pki::{Request, Role};
 use crate::plan::Identity;
 use crate::status::{ObjectRef, Reason, StatusFacts};
 
-/// An external agency as its manifest declares it.
+/// The parsed certificate, signing request and governance account from an Agency's `spec.external`.
 #[derive(Clone, Copy)]
 pub(super) struct ExternalForm<'a> {
     pub(super) certificate: Option<&'a Certificate>,
@@ -25,8 +29,11 @@ pub(super) struct ExternalForm<'a> {
     pub(super) governance_account: Option<Address>,
 }
 
-/// Verifies an external agency's certificate, or signs its admitted request. The registrar keeps signing an admitted request even beside a
-/// certificate, so that renewals appear in the status for the agency to import.
+/// Verifies an external agency's certificate, or issues one for its admitted signing request, and adds its governance
+/// account to `accounts`.
+///
+/// The registrar keeps issuing for an admitted request even if the manifest has a certificate, so that renewals appear
+/// in the status for the agency to import.
 pub(super) fn external(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -35,7 +42,7 @@ pub(super) fn external(
     accounts: &mut BTreeMap<AgencyName, Address>,
     orders: &mut Orders,
 ) -> Outcome<AgencyFacts> {
-    // Before anything is signed: a certificate would vouch for the account.
+    // Check the account before anything is issued, because a certificate would vouch for it.
     let certified = form.certificate.and_then(|it| it.facts.governance_account);
     let asked = form.request.map(|(request, _)| request.governance_account);
     let claimed = [form.governance_account, certified, asked].into_iter().flatten();
@@ -77,7 +84,8 @@ pub(super) fn external(
     Ok(facts)
 }
 
-/// The facts of an agency, if its own key has signed them.
+/// Builds the facts of an external agency after verifying its attestations. `stated` is the governance account in the
+/// manifest, which must match the one in the certificate if both are present.
 fn accepted(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -118,7 +126,8 @@ fn accepted(
     })
 }
 
-/// Verifies every signature of the agency's key in its manifest.
+/// Verifies all attestations in an Agency's `spec.external`, and that the agency's key has not changed since it was
+/// last accepted.
 fn check_attested(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -136,7 +145,7 @@ fn check_attested(
         );
         return Err(Hold::stalled(Reason::KeyMismatch, text));
     }
-    // First contact: the request was confirmed by its fingerprint, and no certificate existed to sign under.
+    // A first signing request needs no attestation, because the registrar has confirmed its fingerprint.
     let newest = known.and_then(|facts| facts.attestation.as_ref());
     let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
     if !is_first {
@@ -153,8 +162,9 @@ fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
     Certificate::read(known.certificate.as_deref()?).ok()
 }
 
-/// The last accepted facts stay in force when a manifest is refused, so a Git revert or a swapped account removes no agency's vote or
-/// nodes.
+/// Returns the last accepted facts of an external agency whose manifest was refused with `hold`. A Git revert or a
+/// swapped account thus removes neither the agency's vote nor its nodes. Fails with `hold` if nothing was accepted
+/// before.
 pub(super) fn in_force(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -184,7 +194,8 @@ pub(super) fn in_force(
     })
 }
 
-/// Signs the request of an admitted agency.
+/// Returns the certificate issued for an external agency's signing request, and orders it when needed. Waits until
+/// `spec.registrar.admit` lists the request's fingerprint.
 fn sign_request(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,

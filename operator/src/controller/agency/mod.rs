@@ -1,4 +1,5 @@
-//! Agency: its keys, its certificate and its governance account.
+//! The controller for Agency objects. An agency is a member organisation of a consortium. This module validates its
+//! manifest, and plans its keys, certificates and governance account.
 
 mod clients;
 mod external;

@@ -1,4 +1,8 @@
-//! An agency's keys, its certificate from the registrar, and its applications' and administrators' certificates.
+//! Plans an agency's keys and certificates.
+//!
+//! A local agency first gets its keys, then its certificate from the registrar, and then the client certificates for
+//! its applications and administrators. If the registrar is in another namespace, the agency publishes a signing
+//! request in its status and waits for `spec.certificate`.
 
 use std::collections::BTreeMap;
 
@@ -17,41 +21,46 @@ use crate::pki::{Profile, Request, Role, inspect, request};
 use crate::plan::{AttestationOrder, CertificateOrder, Identity, KeyOrder, RequestOrder, Step};
 use crate::status::{ObjectRef, Reason};
 
-/// The material to create before files can be written.
+/// The keys, signing requests, certificates and attestations that the plan asks the edge to create.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Orders {
     pub keys: Vec<KeyOrder>,
     pub requests: Vec<RequestOrder>,
     pub certificates: Vec<CertificateOrder>,
-    /// Certificates that came from outside.
+    /// Steps that store certificates which were issued outside this namespace.
     pub kept: Vec<Step>,
     pub attestations: Vec<AttestationOrder>,
 }
 
-/// An agency whose certificate is there.
+/// The result of planning an agency that has a certificate. The plans of nodes and groups build on it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AgencyFacts {
     pub name: AgencyName,
     pub consortium: ConsortiumName,
     pub certificate: Certificate,
-    /// Its account on the chain.
+    /// The address of the account with which the agency votes.
     pub governance_account: Address,
-    /// Whether its keys are in this namespace.
+    /// Whether the agency is local, which means that its private keys are in this namespace.
     pub is_own: bool,
-    /// Own: the certificate of its client authority, where it has one ([`crate::clients`]).
+    /// The certificate of the separate authority for RPC clients. Only local agencies of the SM edition have one
+    /// ([`crate::clients`]).
     pub client_authority: Option<Certificate>,
-    /// Somebody else's: the newest attestation that was accepted.
+    /// The newest accepted signature of an external agency over its public data. `None` for a local agency.
     pub attestation: Option<Attestation>,
-    /// Somebody else's: the genesis hashes it signed, all checked.
+    /// The genesis hashes that an external agency has signed, all verified. Empty for a local agency.
     pub genesis: Vec<SignedGenesis>,
-    /// Somebody else's: what it asks for, all checked.
+    /// The roles and committee seats that an external agency has requested, all verified. Empty for a local agency.
     pub requests: Vec<SignedRequests>,
-    /// Why the sdk and admin certificates are pending, or why the manifest is refused and the earlier facts apply. Does not block the
-    /// agency's nodes.
+    /// A problem that is reported on the Agency but does not block its nodes. For example, a client certificate is
+    /// pending, or the manifest was refused and the last accepted data applies.
     pub held: Option<Hold>,
 }
 
-/// Plans one agency. `accounts` learns the governance account as soon as it is known: a genesis needs no certificate.
+/// Plans one agency, and adds the keys and certificates that it needs to `orders`. Fails with a `Hold` until the agency
+/// has a usable certificate.
+///
+/// The governance account is added to `accounts` as soon as it is known, even on failure, because a genesis needs no
+/// certificate.
 pub fn plan(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -64,12 +73,12 @@ pub fn plan(
             let keys = own_keys(ctx, agency, orders)?;
             accounts.insert(agency.name.clone(), keys.governance_account);
             let chain = chain_of(agency, chains)?;
-            // Two authorities that do not wait for each other.
+            // The client authority is self-signed, so it is ordered without waiting for the agency's certificate.
             let authority = keys.clients.as_ref();
             let authority = authority.map(|key| clients::authority_certificate(ctx, agency, key, orders));
             let (certificate, keyless) = match own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders) {
                 Ok(certificate) => (certificate, None),
-                // A wrong or new key stops what the agency signs, and not the care for its nodes (ADR 0092).
+                // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
                 Err(hold) => match kept_certificate(ctx, agency, chain) {
                     Ok(kept) if !kept.has_key(ctx, &Identity::AgencyCa(agency.name.clone())) => (kept, Some(hold)),
                     _ => return Err(hold),
@@ -135,15 +144,16 @@ fn chain_of<'a>(
 
 struct OwnKeys {
     agency: Outcome<NodeId>,
-    /// Of its client authority, where it has one.
+    /// The public key of the agency's separate certificate authority for clients (SM edition only).
     clients: Option<NodeId>,
-    /// The client identity of applications and administrators. Nodes do not wait for it.
+    /// The public key of the client certificate for applications, or why it is unavailable. Nodes wait neither for this
+    /// key nor for `admin`.
     sdk: Outcome<NodeId>,
     admin: Outcome<NodeId>,
     governance_account: Address,
 }
 
-/// All keys of an agency; all missing ones are ordered at once.
+/// Returns the public keys of a local agency, and orders all missing keys in one pass.
 fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) -> Outcome<OwnKeys> {
     let facts = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let recorded = facts.and_then(|facts| facts.governance_account);
@@ -167,7 +177,8 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     };
     let has_others = is_there(Identity::Sdk(name())) && is_there(Identity::Admin(name()));
     if let (Err(hold @ Hold::Stalled(_)), false) = (&ca, has_others) {
-        // Of everything that was lost at once, what can be made anew waits: a backup that is put back is to fit.
+        // Several keys were lost together. Do not regenerate the replaceable ones, so that a restored backup still
+        // matches.
         return Err(hold.clone());
     }
     let seated = KeyEvidence {
@@ -179,7 +190,7 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let authority = authority.map(|authority| identity(authority, clients::evidence(ctx, agency), orders));
     let sdk = identity(Identity::Sdk(name()), KeyEvidence::default(), orders);
     let admin = identity(Identity::Admin(name()), KeyEvidence::default(), orders);
-    // Of several faults, that of the agency's own key is told first.
+    // If several keys have problems, report that of the agency's main key.
     let first = |hold| ca.clone().err().unwrap_or(hold);
     Ok(OwnKeys {
         clients: authority.transpose().map_err(first)?,
@@ -190,7 +201,8 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     })
 }
 
-/// Nodes that hold certificates under an agency's key prove that it exists.
+/// Describes a node that has a certificate from this agency, which proves that the agency's key has existed. Returns
+/// `None` if there is no such node.
 fn node_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> {
     let nodes = ctx
         .manifests
@@ -206,7 +218,8 @@ fn node_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> 
         .map(|(name, _)| format!("Node {name} has a certificate under it"))
 }
 
-/// A recorded genesis with a seat of the agency holds its account for ever.
+/// Describes a recorded genesis that gives this agency a committee seat, which proves that its governance key has
+/// existed. Returns `None` if there is no such genesis.
 fn seat_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> {
     let groups = ctx
         .manifests
@@ -257,7 +270,8 @@ fn own_certificate(
     certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
-/// The certificate that is there: the chain certificate that signs now has lost its key, and the next one does not sign yet.
+/// Returns the agency's stored certificate, if it is still trusted and valid. This is the fallback while no new one can
+/// be issued, for example when the issuing chain key is gone and its successor does not sign yet.
 pub(super) fn kept_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -287,7 +301,8 @@ pub(super) fn agency_profile(agency: &ValidatedAgency, account: Address) -> Prof
     }
 }
 
-/// The chain key is elsewhere: a request goes out, `spec.certificate` is the answer.
+/// Obtains a local agency's certificate from a registrar in another namespace. Orders a signing request, then verifies
+/// and stores `answer`, the certificate in `spec.certificate`.
 fn certificate_from_elsewhere(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -328,7 +343,7 @@ fn certificate_from_elsewhere(
             "the answer to status.certificateSigningRequest",
         ));
     }
-    // An authority may leave the account out; then the agency's own signature over its bundle stands for it.
+    // A certificate authority may omit the account. The agency's signature over its bundle then vouches for it.
     let named = answer.facts.governance_account;
     if named.is_some_and(|account| account != keys.governance_account) {
         return Err(Hold::field(
@@ -361,8 +376,9 @@ fn certificate_from_elsewhere(
     within_dates(ctx, field, answer)
 }
 
-/// Holds back an answer under another chain certificate while the present certificate is good: nodes that do not trust the new issuer would
-/// refuse this agency's nodes at their next connection.
+/// Returns a reason to keep the still valid certificate `present` instead of switching to `answer`, if `answer` was
+/// issued under another chain certificate that some nodes do not trust yet. Those nodes would refuse this agency's
+/// nodes at their next connection.
 fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, answer: &Certificate) -> Option<Hold> {
     let untrusting = chain.untrusting.as_ref()?;
     let issuer = |it: &Certificate| {

@@ -1,4 +1,4 @@
-//! Spec → [`ValidatedAgency`].
+//! Validates an Agency's spec and parses it into a [`ValidatedAgency`].
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::Address;
@@ -8,7 +8,7 @@ use crate::controller::{Hold, Outcome, consortium_named, template};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Request, request};
 
-/// An Agency that is known to be right in itself.
+/// An Agency whose spec has been parsed and validated. References to other objects are not checked yet.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedAgency {
     pub name: AgencyName,
@@ -16,27 +16,28 @@ pub struct ValidatedAgency {
     pub form: AgencyForm,
 }
 
-/// Whether an agency is local or external.
+/// Whether an agency is local (its keys are in this namespace) or external, with the data specific to each case.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AgencyForm {
-    /// This namespace's: it holds the keys.
+    /// A local agency, whose private keys are in this namespace.
     Own {
-        /// The registrar's answer, when the chain key is elsewhere.
+        /// The certificate in `spec.certificate`, which a registrar in another namespace has issued.
         certificate: Option<Certificate>,
     },
-    /// Somebody else's: public facts.
+    /// An agency that is managed in another namespace. Only its public data is known here.
     External {
         certificate: Option<Certificate>,
-        /// Its request, verified, and as it was given.
+        /// The agency's certificate signing request: parsed and verified, and as the original PEM text.
         request: Option<(Request, String)>,
-        /// Its account as the manifest says.
+        /// The address of the agency's voting account, as stated in the manifest.
         governance_account: Option<Address>,
     },
-    /// Somebody else's, with facts that cannot be read: what was accepted last counts.
+    /// An external agency whose `spec.external` cannot be parsed, with the error. The last accepted data stays in
+    /// force.
     Unreadable(Hold),
 }
 
-/// Checks an Agency.
+/// Validates an Agency's spec. Fails with a `Hold::Stalled` that names the invalid field.
 pub fn validate(name: &AgencyName, object: &Agency) -> Outcome<ValidatedAgency> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;

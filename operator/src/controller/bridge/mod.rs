@@ -1,4 +1,7 @@
-//! Bridge: a key and an agent for each own signer. The operator talks to no foreign chain; all that it knows of one comes from agents.
+//! The controller for Bridge objects. A bridge moves a token between a foreign chain and a group.
+//!
+//! This module plans a key and an agent process for each local agency among the bridge's signers. The operator never
+//! contacts the foreign chain, and knows it only from the agents' reports.
 
 mod plan;
 mod validate;

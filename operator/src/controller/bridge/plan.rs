@@ -1,4 +1,5 @@
-//! The keys of a bridge's own signers, and the configuration of their agents.
+//! Plans a key for each local agency that signs for a bridge, and the configuration of the agent process that uses the
+//! key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,22 +18,24 @@ use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
 use crate::sdk;
 use crate::status::{ObjectRef, Reason};
 
-/// The nodes of one group that an agent asks.
+/// The maximum number of nodes per group that a bridge agent uses as RPC endpoints.
 const NODES_MAX: usize = 4;
 
-/// A bridge whose groups and agencies are there.
+/// The result of planning a bridge whose groups and agencies all exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BridgeFacts {
     pub bridge: ValidatedBridge,
-    /// The accounts that are known, also of own signers that are leaving.
+    /// The known account of each signer. It includes local signers that were removed from the spec but may still be in
+    /// the contracts.
     pub accounts: BTreeMap<AgencyName, Address>,
     pub own: BTreeMap<AgencyName, OwnSigner>,
 }
 
-/// The agent of an own signer, or why it cannot be planned. That holds no other agent up.
+/// The planned bridge agent of a local signer, or the reason why it cannot be planned. A failure does not affect other
+/// agents.
 pub type OwnSigner = Outcome<Agent>;
 
-/// The facts of the objects that a bridge refers to.
+/// The planning results for the groups that a bridge refers to.
 #[derive(Clone, Copy)]
 pub struct BridgeDependencies<'a> {
     pub groups: &'a BTreeMap<GroupName, Outcome<GroupFacts>>,
@@ -40,7 +43,7 @@ pub struct BridgeDependencies<'a> {
     pub takes_part: &'a dyn Fn(&NodeName, &GroupName) -> bool,
 }
 
-/// The own agents that a bridge's status names, each with its account as it is written there.
+/// Lists the local agents in a Bridge's `status.signers`, each with the unparsed text of its account.
 pub fn recorded_agents<'a>(
     bridge: &'a BridgeName,
     signers: &'a [BridgeSignerStatus],
@@ -54,7 +57,12 @@ pub fn recorded_agents<'a>(
     })
 }
 
-/// Plans one bridge.
+/// Plans the agents of one bridge, and adds their missing keys to `orders`.
+///
+/// # Errors
+///
+/// Fails if a Group or Agency that the bridge names is unavailable, or if the chain ids or the signers' accounts
+/// conflict.
 pub fn plan(
     ctx: &Context<'_>,
     bridge: ValidatedBridge,
@@ -98,7 +106,7 @@ pub fn plan(
                 (given, recorded),
                 orders,
             )?;
-            // With its key lost, the signer keeps its place: leaving it out would be a vote to remove it.
+            // A signer whose key is lost stays in the list, because omitting it would be a vote to remove it.
             account = key.clone().ok().or(recorded).or(given);
             keys.insert(agency.clone(), key);
         }
@@ -122,7 +130,8 @@ pub fn plan(
 }
 
 impl BridgeFacts {
-    /// The reason for which no agent can run yet.
+    /// Returns why no agent of the bridge can run yet: a signer's account is unknown, or the contracts are not
+    /// deployed. Returns `None` if neither applies.
     pub fn lack(&self) -> Option<Hold> {
         lack(&self.bridge, &self.accounts)
     }
@@ -175,7 +184,9 @@ fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Addr
         .collect()
 }
 
-/// The declared signers, and the own ones that are leaving: without their signatures, the rest might not reach the threshold to remove them.
+/// Returns the bridge's signers, each with the account that the spec gives. Local signers that were removed from the
+/// spec are included while the contracts may still list them, because the others might not reach the threshold for the
+/// removal without their signatures.
 fn signers(
     ctx: &Context<'_>,
     bridge: &ValidatedBridge,
@@ -207,7 +218,10 @@ fn signers(
     Ok(leaving.chain(bridge.signers.clone()).collect())
 }
 
-/// The outer hold is a fault of the spec, and the inner one of the key.
+/// Returns the account of a local bridge agent, and orders its key if it is new. `given` is the account in the spec,
+/// and `recorded` the one in the status.
+///
+/// The outer error means that the spec contradicts the key. The inner error means that the key is unavailable.
 fn own_account(
     ctx: &Context<'_>,
     agent: AgentName,
@@ -251,14 +265,14 @@ fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
     Ok(())
 }
 
-/// All that the agents of one bridge share.
+/// The inputs from which the configuration of each agent of one bridge is built.
 struct Planner<'a> {
     ctx: &'a Context<'a>,
     known: &'a BridgeDependencies<'a>,
     bridge: &'a ValidatedBridge,
     accounts: &'a BTreeMap<AgencyName, Address>,
     home: &'a GroupFacts,
-    /// The group, if it is one, and the chain id.
+    /// The foreign chain: its Group, if it is a group of this namespace, and its chain id.
     foreign: (Option<&'a GroupFacts>, u64),
 }
 
@@ -319,7 +333,10 @@ impl Planner<'_> {
         })
     }
 
-    /// Only the agency's own nodes: an agent that believed another's would lend it a second signature.
+    /// Returns the RPC endpoints through which an agency's bridge agent reads `group`, and adds their nodes to `asked`.
+    ///
+    /// Only the agency's own nodes are used. An agent that trusted another agency's node would in effect give that
+    /// agency a second signature.
     fn endpoints(&self, agency: &AgencyName, group: &GroupFacts, asked: &mut BTreeSet<NodeName>) -> Outcome<Endpoints> {
         let name = &group.group.name;
         let id = group.group.id;
@@ -351,7 +368,8 @@ impl Planner<'_> {
     }
 }
 
-/// The first name in a node's certificate is that of its Service for clients.
+/// Returns the scheme, host and port of a node's RPC URL. With TLS, the host is the first DNS name in the node's
+/// certificate, which names its Service for clients.
 fn origin(node: &Endpoint) -> String {
     match (node.rpc_security, node.dns_names.first()) {
         (RpcSecurity::Tls, Some(name)) => format!("https://{name}:{}", node.ports.rpc),

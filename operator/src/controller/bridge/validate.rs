@@ -1,4 +1,4 @@
-//! Spec → [`ValidatedBridge`].
+//! Validates a Bridge's spec and parses it into a [`ValidatedBridge`].
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use althing_types::Address;
 use crate::controller::{Hold, Outcome};
 use crate::name::{AgencyName, BridgeName, GroupName};
 
-/// A Bridge that is known to be right in itself.
+/// A Bridge whose spec has been parsed and validated. References to other objects are not checked yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ValidatedBridge {
     pub name: BridgeName,
@@ -18,25 +18,28 @@ pub struct ValidatedBridge {
     pub foreign: Foreign,
     pub finality: Finality,
     pub token: Address,
-    /// With the accounts that the spec gives.
+    /// The agencies that sign transfers, each with its account if the spec gives one.
     pub signers: BTreeMap<AgencyName, Option<Address>>,
-    /// Without `signers`, which needs the own accounts too.
+    /// The desired settings of the bridge's contracts. Their `signers` list is still empty, because the accounts of
+    /// local signers are known only during planning.
     pub settings: Settings,
     pub contracts: Option<Sides<Address>>,
     pub founding: Option<Founding>,
     pub reconciled: u64,
 }
 
-/// The chain on which the token is locked.
+/// A bridge's foreign chain, on which the original token is locked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Foreign {
-    /// Behind the endpoints of a Secret, with this chain id.
+    /// An outside chain with this chain id. Its RPC URLs come from a Secret.
     Chain(u64),
-    /// With the chain id that it must have.
+    /// Another Group of this namespace, with its expected chain id if the spec gives one.
     Group(GroupName, Option<u64>),
 }
 
-/// Checks a Bridge. It repeats the rules of CEL, because an accepted spec is read back without them.
+/// Validates a Bridge's spec. Fails with a `Hold::Stalled` that names the invalid field.
+///
+/// This repeats the CRD's CEL rules, because they are not applied when a previously accepted spec is read back.
 pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> {
     let spec = &object.spec;
     let foreign = foreign(spec)?;
@@ -90,7 +93,8 @@ fn group(field: &str, name: &str) -> Outcome<GroupName> {
     GroupName::new(name).map_err(|_| Hold::field(field, format!("{name:?}"), "the name of a Group"))
 }
 
-/// A text in mixed case must have the checksum of EIP-55: tokens that go to a mistyped address are lost.
+/// Parses a non-zero address. Mixed-case text must have a correct EIP-55 checksum, because tokens sent to a mistyped
+/// address are lost.
 fn address(field: &str, text: &str) -> Outcome<Address> {
     let found = text.parse::<Address>().ok().filter(|it| !it.is_zero());
     let found = found.ok_or_else(|| Hold::field(field, text, "an address other than 0"))?;
@@ -147,7 +151,8 @@ fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> 
     Ok(signers)
 }
 
-/// A transfer above the daily limit could never be delivered.
+/// Parses a bridge's transfer limits, and checks that `minimum` ≤ `maximum` ≤ `daily`. A transfer above the daily limit
+/// could never be delivered.
 fn limits(spec: &BridgeLimits) -> Outcome<Limits> {
     let mut least: Option<(&str, U256)> = None;
     let mut amount = |name: &'static str, text: &Option<String>| {

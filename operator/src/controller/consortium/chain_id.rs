@@ -1,4 +1,5 @@
-//! The chain id stays once a group runs with it. An API server refuses the edit itself; `althing up` has none.
+//! Keeps a Consortium's chain id from changing once a group runs with it. On Kubernetes the API server refuses such an
+//! edit, but `althing up` has no API server.
 
 use althing_crds::v1alpha1::ConsortiumSpec;
 
@@ -8,9 +9,10 @@ use crate::genesis::GenesisDocument;
 use crate::name::GroupName;
 use crate::status::ObjectRef;
 
-/// Refuses an edit of `spec.chainId`, with which every node would halt its groups.
+/// Fails if `spec.chainId` was edited while a genesis in use has the previous value. With the new value, every node
+/// would halt its groups.
 pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outcome<()> {
-    // Only an edit counts: a Group that is pointed at another Consortium must not hold that one's nodes.
+    // Only an edit counts. A Group that is changed to name another Consortium must not block that consortium's nodes.
     let object = ObjectRef::Consortium(consortium.name.clone());
     let accepted = ctx.observed.accepted.get(&object);
     let before = accepted.and_then(|text| serde_json::from_str::<ConsortiumSpec>(text).ok());
@@ -32,7 +34,8 @@ pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outc
     Err(Hold::field("spec.chainId", consortium.chain_id, &accepted))
 }
 
-/// Anybody who may create a ConfigMap can have written a record that neither a status nor a node knows.
+/// Returns whether the Group's status or a node's process shows that the group is in use. A genesis record alone is no
+/// proof, because anyone who may create a ConfigMap could have written it.
 fn is_used(ctx: &Context<'_>, group: &GroupName) -> bool {
     let status = ctx.facts(&ObjectRef::Group(group.clone()));
     let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);

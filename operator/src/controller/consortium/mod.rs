@@ -1,4 +1,5 @@
-//! Consortium: the chain certificates, their rollover, and revocations.
+//! The controller for Consortium objects. It plans the chain certificates (the roots that all nodes trust) and their
+//! replacement, and validates the revocation list.
 
 mod chain_id;
 pub mod plan;

@@ -1,4 +1,7 @@
-//! The chain keys, each once, and their certificates.
+//! Plans a consortium's root certificate authority: the chain keys and the chain certificates.
+//!
+//! In the registrar's namespace, the operator either generates each key once or takes a key pair from a user's Secret.
+//! Other namespaces have only the certificates in `spec.trust`.
 
 use althing_crds::v1alpha1::ConsortiumSpec;
 use althing_types::NodeId;
@@ -15,26 +18,33 @@ use crate::pki::{Profile, Role, inspect};
 use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyState};
 use crate::status::{ObjectRef, Reason};
 
-/// A consortium whose chain certificate is there.
+/// The result of planning a consortium that has a chain certificate (root certificate).
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChainFacts {
     pub consortium: ValidatedConsortium,
-    /// The chain certificate that signs now.
+    /// The chain certificate under which agency certificates are currently issued.
     pub issuing: Certificate,
-    /// Every chain certificate that is trusted, each once, the issuing one first.
+    /// All trusted chain certificates, without duplicates and with the issuing one first.
     pub trusted: Vec<Certificate>,
     /// The local key that signs agency certificates, if any. Also `None` in the registrar's namespace while the signing certificate belongs
     /// to a key that a user has already replaced.
     pub issuer: Option<Identity>,
     /// Human-readable reasons why the rollover of the chain certificate is waiting.
     pub waiting: Vec<String>,
-    /// With several trusted certificates whose keys are elsewhere: the nodes that do not trust them all yet, in words.
+    /// A description of the nodes that do not yet trust all chain certificates. It is set only during a rollover, and
+    /// only outside the registrar's namespace.
     pub untrusting: Option<String>,
-    /// Why the chain key cannot be used. That stops the issuing of agency certificates, and nothing else (ADR 0092).
+    /// The reason why the chain key is unusable, if it is. This stops only the issuing of agency certificates (ADR
+    /// 0092).
     pub held: Option<Hold>,
 }
 
-/// Plans the chain keys and certificates.
+/// Plans a consortium's chain keys and certificates, and adds the missing ones to `keys` and `certificates`.
+///
+/// # Errors
+///
+/// Fails if no chain certificate is available yet, if a chain id in use was edited, or if `spec.trust` cannot be
+/// applied.
 pub fn plan(
     ctx: &Context<'_>,
     consortium: ValidatedConsortium,
@@ -87,7 +97,8 @@ pub fn plan(
     })
 }
 
-/// The certificates of the chain keys that the spec names, in its order.
+/// Returns each chain key that `spec.registrar` names, in the spec's order, with its certificate or the reason why it
+/// has none. Orders missing managed keys and certificates.
 fn own_certificates(
     ctx: &Context<'_>,
     consortium: &ValidatedConsortium,
@@ -115,7 +126,8 @@ fn own_certificates(
     }
 }
 
-/// The chain certificates that were handed out last, the issuing one first. They come from Secrets, because a status must not add trust.
+/// Returns the chain certificates that were last stored as trusted, with the issuing one first. They are read from
+/// Secrets, because write access to a status must not be enough to add trust.
 fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let agencies = ctx.manifests.agencies.iter();
     let agencies = agencies.filter(|(_, agency)| agency.spec.consortium == consortium.name.as_str());
@@ -128,7 +140,8 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
         .collect()
 }
 
-/// Whether the fault is in a Secret that has worked. A spec that names a wrong one is refused as a whole (ADR 0032).
+/// Returns whether `hold` is caused by a chain key Secret that used to work, and not by an edit of `spec.registrar`. An
+/// edit that names an unusable Secret is refused as a whole (ADR 0032).
 fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, hold: &Hold) -> bool {
     let place = |spec: &ConsortiumSpec| spec.registrar.clone().map(|it| (it.managed, it.secret_name));
     let accepted = ctx
@@ -173,7 +186,8 @@ fn managed(
     certificate::ensure(ctx, &desired, certificates)
 }
 
-/// The certificates of managed keys that the spec names no more, or of pairs that were in the Secret before.
+/// Returns the earlier chain certificates that nodes may still depend on: those of managed keys that were removed from
+/// the spec, or those that were last trusted if a user provides the key.
 fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let Some(RegistrarMode::Managed { keys, .. }) = &consortium.registrar else {
         return match consortium.registrar {
@@ -187,10 +201,10 @@ fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificat
     older.filter_map(read).collect()
 }
 
-/// The certificates of every chain key but one.
+/// Returns the stored certificates of all chain keys of the consortium, except that of `but`.
 fn chain_certificates(ctx: &Context<'_>, consortium: &ValidatedConsortium, but: &Identity) -> Vec<Certificate> {
     let is_chain = |identity: &Identity| matches!(identity, Identity::ChainCa(_));
-    // Chain keys are the first of all identities.
+    // `ChainCa` sorts before all other identities.
     let chains = ctx.observed.identities.keys().take_while(|identity| is_chain(identity));
     let others = chains.filter(|identity| match identity {
         Identity::ChainCa(key) => *key.consortium() == consortium.name && *identity != but,
@@ -218,7 +232,7 @@ fn chain_key(
         .and_then(|pem| Certificate::read(pem).ok())
         .and_then(|c| c.facts.public_key)
         .filter(|key| others.iter().all(|other| other.facts.public_key != Some(*key)));
-    // Agencies that hold certificates under a chain key prove that it exists, wherever it is now.
+    // An agency certificate that no other chain key has issued proves that this key has existed.
     let is_under_another = |pem: &str| {
         let mut others = others.iter();
         others.any(|other| inspect::verify_issued_by(pem, &other.pem).is_ok())
@@ -234,7 +248,8 @@ fn chain_key(
     key::identity(ctx, identity, Ok(consortium.cryptography), &evidence, keys)
 }
 
-/// The key pair that was bought elsewhere.
+/// Returns the chain certificate from a Secret that the user provides, after checking that it is a CA certificate of
+/// the right edition and matches the Secret's key.
 fn provided(
     ctx: &Context<'_>,
     consortium: &ValidatedConsortium,

@@ -1,15 +1,18 @@
-//! The rollover of a chain certificate: which certificates are trusted, and which of them signs now.
+//! Replaces a consortium's root certificate (the chain certificate) without disconnecting nodes. This *rollover*
+//! decides which certificates are trusted and which of them issues. With managed keys, it follows
+//! `spec.registrar.managed.keys`:
 //!
 //! ```text
-//! keys [1]        key 1 signs, everybody trusts 1
-//! keys [1, 2]     everybody is given both; key 2 signs as soon as every node says that it trusts both
-//!                 agencies are certified anew, and their nodes show it
-//! keys [2]        key 1 goes as soon as no node shows a certificate under it any more
+//! keys [1]        Key 1 issues, and all nodes trust its certificate.
+//! keys [1, 2]     Nodes get both certificates. Key 2 issues once every node reports that it trusts both.
+//!                 The agencies then get new certificates, which their nodes present.
+//! keys [2]        Certificate 1 is dropped once no node presents a certificate issued under it.
 //! ```
 //!
-//! Local nodes report the certificates that they and their peers trust and present. For a node without a local peer, its agency's bundle is
-//! used. A missing report blocks a step unless `spec.trust.waivers` has an unexpired waiver for the agency. Only the last signing
-//! certificate is read from a status, so write access to a status can delay a step but cannot add trust.
+//! Local nodes report the certificates that they and their peers trust and present. For a node without a local peer,
+//! its agency's bundle is used. A missing report blocks a step unless `spec.trust.waivers` has an unexpired waiver for
+//! the agency. Only the last signing certificate is read from a status, so write access to a status can delay a step
+//! but cannot add trust.
 
 use std::collections::BTreeMap;
 use std::slice;
@@ -28,21 +31,25 @@ use crate::pki::{inspect, trust_hash};
 use crate::plan::{Identity, ProcessState};
 use crate::status::{ObjectRef, Reason};
 
-/// As many as `spec.registrar.managed.keys` can have had beside its newest.
+/// The maximum number of replaced chain certificates that stay trusted. It is one less than the maximum length of
+/// `spec.registrar.managed.keys`.
 const FORMER_MAX: usize = 7;
 
-/// The state of a consortium's chain certificates.
+/// The chain certificates that a consortium's nodes should trust now, and what their replacement is waiting for.
 #[derive(Debug)]
 pub(super) struct Rollover {
-    /// Every certificate that is trusted, each once, the issuing one first.
+    /// All trusted chain certificates, without duplicates and with the issuing one first.
     pub(super) trusted: Vec<Certificate>,
     /// Human-readable reasons why the rollover of the chain certificate is waiting.
     pub(super) waiting: Vec<String>,
     pub(super) untrusting: Option<String>,
 }
 
-/// Decides it. `own` are the registrar's certificates in the order of their keys, `former` those of older keys that no longer are in
-/// the spec: of these only what somebody is under still stays, and only as long as it has not been taken out once.
+/// Decides which chain certificates are trusted and which one issues.
+///
+/// `own` has the registrar's certificates in the order of their keys. `former` has those of keys that are no longer in
+/// the spec. A former certificate stays trusted while a node may depend on it, and is not trusted again once the nodes
+/// have dropped it.
 pub(super) fn rollover(
     ctx: &Context<'_>,
     consortium: &ValidatedConsortium,
@@ -54,7 +61,7 @@ pub(super) fn rollover(
     let (mut trusted, still) = members.certificates_to_trust(&wanted, former)?;
     let desired_issuer = desired_issuer(consortium, own, &wanted)?;
     let (issuing, not_yet) = match members.last_issuer(ctx, consortium, &trusted) {
-        // Under an expired certificate no node can report, and none is refused that is not refused already.
+        // Do not wait if the last issuer has expired: no node can report, and switching disconnects no additional node.
         Some(last)
             if consortium.registrar.is_some()
                 && !has_same_key(last, &desired_issuer)
@@ -74,7 +81,8 @@ pub(super) fn rollover(
     })
 }
 
-/// The certificate that is to sign: the named one, else the registrar's newest, else the only one.
+/// Returns the chain certificate that should issue once the rollover is complete: the one that `spec.trust.issuing`
+/// names, otherwise the registrar's newest, otherwise the only trusted one.
 fn desired_issuer(
     consortium: &ValidatedConsortium,
     own: &[Certificate],
@@ -110,7 +118,8 @@ fn deduplicate<'c>(certificates: impl Iterator<Item = &'c Certificate>) -> Vec<C
     all
 }
 
-/// A renewal keeps name and key: whatever is under one is under the other.
+/// Returns whether two certificates have the same key and common name, as after a renewal. Anything issued under one
+/// then also verifies under the other.
 fn has_same_key(one: &Certificate, other: &Certificate) -> bool {
     one.facts.public_key == other.facts.public_key && one.facts.common_name == other.facts.common_name
 }
@@ -124,7 +133,7 @@ fn short(certificate: &Certificate) -> String {
     fingerprint.get(..16).unwrap_or(fingerprint).to_owned()
 }
 
-/// The first few; a consortium may have hundreds of nodes.
+/// Joins the first five entries for a message and counts the rest, because a consortium may have hundreds of nodes.
 fn listed(all: &[String]) -> String {
     const SHOWN: usize = 5;
     let first = all.iter().take(SHOWN).cloned().collect::<Vec<_>>().join("; ");
@@ -134,28 +143,32 @@ fn listed(all: &[String]) -> String {
     }
 }
 
-/// The agencies that a step waits for, with their nodes.
+/// The agencies and nodes whose reports a rollover of the chain certificate waits for. Revoked and waived agencies are
+/// excluded.
 struct Members<'a> {
     agencies: BTreeMap<AgencyName, Member<'a>>,
-    /// The reports of running local nodes; `None` for a node that does not answer.
+    /// The certificates that each running local node reports to trust and present. `None` for a node that does not
+    /// answer.
     own: BTreeMap<NodeName, Option<CertificateStatus>>,
-    /// The reports that local nodes received from their peers.
+    /// The certificates that peers of local nodes report to trust and present, by the peer's nodeID.
     peer_reports: BTreeMap<NodeId, CertificateStatus>,
 }
 
 struct Member<'a> {
-    /// The certificate that is known of it.
+    /// The agency's certificate, if it is known.
     certificate: Option<Certificate>,
-    /// The report in the agency's bundle, used for nodes that are not connected to a local node.
+    /// The certificates that the agency's nodes trust and present according to its signed bundle. This is used for
+    /// nodes that are not connected to a local node.
     stated: Option<CertificateStatus>,
-    /// Its own running nodes.
+    /// The agency's nodes that are running in this namespace.
     running: Vec<&'a NodeName>,
-    /// Its nodes elsewhere.
+    /// The agency's nodes in other namespaces, except revoked ones.
     external_nodes: Vec<(&'a NodeName, NodeId)>,
 }
 
 impl<'a> Members<'a> {
-    /// `chains` are all certificates that are or were trusted. The bundle of an agency under none of them is ignored.
+    /// Collects the consortium's agencies and nodes with their certificate reports. `chains` has all chain certificates
+    /// that are or were trusted. An agency's bundle is ignored unless one of them issued its certificate.
     fn of(ctx: &Context<'a>, consortium: &ValidatedConsortium, chains: &[Certificate]) -> Self {
         let tls = |node: &NodeName| ctx.observed.tls.get(node);
         let mut all = Self {
@@ -211,8 +224,8 @@ impl<'a> Members<'a> {
         all
     }
 
-    /// Whether every own running node has taken up exactly these, or, where none runs, an agency says that its nodes have: then
-    /// whatever was trusted before is gone, and does not come back.
+    /// Returns whether all running local nodes trust exactly `wanted`. If none runs, one external agency's report is
+    /// enough. In that case the former chain certificates have been dropped, and must not be trusted again.
     fn all_trust_only(&self, wanted: &[Certificate]) -> bool {
         let hash = hash_of(wanted);
         let has_hash = |report: &Option<CertificateStatus>| report.is_some_and(|report| report.trust == hash);
@@ -223,7 +236,8 @@ impl<'a> Members<'a> {
         }
     }
 
-    /// The report of an external node: as a local node received it, else from its agency's bundle.
+    /// Returns which certificates an external node trusts and presents. A report that a local node received directly
+    /// takes precedence over the agency's bundle.
     fn report(&self, member: &Member<'_>, id: &NodeId) -> Option<CertificateStatus> {
         self.peer_reports.get(id).copied().or(member.stated)
     }
@@ -238,7 +252,8 @@ impl<'a> Members<'a> {
             return Ok((wanted.to_vec(), None));
         }
         let mut kept: Vec<&Certificate> = former.iter().filter(|old| !is_among(wanted, old)).collect();
-        // An issuer may go on making keys while a step waits. Those that an agency is under come first.
+        // An outside issuer may keep replacing the key while the rollover waits. Prefer the certificates that agencies
+        // depend on.
         let agencies = || self.agencies.values().filter_map(|member| member.certificate.as_ref());
         kept.sort_by_cached_key(|old| !agencies().any(|agency| is_under(agency, slice::from_ref(*old))));
         kept.truncate(FORMER_MAX);
@@ -259,7 +274,8 @@ impl<'a> Members<'a> {
         Ok((deduplicate(wanted.iter().chain(kept)), Some(text)))
     }
 
-    /// Returns the desired issuer once every node trusts it; until then the last one, with the nodes that are missing.
+    /// Returns `desired_issuer` once every node trusts it. Until then, returns the previous issuer `last` and a message
+    /// that names the nodes being waited for.
     fn choose_issuer(
         &self,
         last: &Certificate,
@@ -278,7 +294,7 @@ impl<'a> Members<'a> {
         (last.clone(), Some(text))
     }
 
-    /// The nodes that do not say that they trust exactly these.
+    /// Describes each node that has not reported trusting exactly the given chain certificates.
     fn untrusting(&self, trusted: &[Certificate]) -> Vec<String> {
         let hash = hash_of(trusted);
         let own = self.own.iter().filter_map(|(node, report)| match report {
@@ -297,7 +313,8 @@ impl<'a> Members<'a> {
         own.chain(external_nodes).collect()
     }
 
-    /// The agencies that are not certified under any of these, and the nodes that do not show their agency's certificate yet.
+    /// Describes everything that may still depend on an old chain certificate: agencies without a certificate issued
+    /// under `wanted`, and nodes that do not present their agency's current certificate.
     fn not_migrated(&self, wanted: &[Certificate]) -> Vec<String> {
         let with_nodes = self.agencies.iter().filter(|(_, member)| member.has_nodes());
         let mut found = vec![];
@@ -328,7 +345,8 @@ impl<'a> Members<'a> {
         own.chain(external_nodes).collect()
     }
 
-    /// Refuses a spec whose certificates would disconnect nodes, so that the last accepted one stays in force.
+    /// Fails if trusting only `wanted` would disconnect an agency's running nodes, so that the last accepted spec stays
+    /// in force.
     fn refuse_disconnection(&self, wanted: &[Certificate]) -> Outcome<()> {
         let is_connected = |member: &Member<'_>| {
             !member.running.is_empty()
@@ -357,7 +375,8 @@ impl<'a> Members<'a> {
         }
     }
 
-    /// The certificate that signed last: as the status says, else as the agencies' certificates do.
+    /// Finds the trusted chain certificate that has been issuing so far. Uses the fingerprint in the Consortium's
+    /// status, or else the issuer of an agency's certificate.
     fn last_issuer<'c>(
         &self,
         ctx: &Context<'_>,
@@ -384,7 +403,8 @@ impl Member<'_> {
     }
 }
 
-/// An agency's report on all its nodes, if signed by its key. Without that check, anyone who may write a manifest could forge it.
+/// Returns an external agency's report of the certificates that its nodes trust, provided that the agency's key has
+/// signed it. Without that check, anyone who may write a manifest could forge the report.
 fn attested_trust(
     ctx: &Context<'_>,
     name: &AgencyName,

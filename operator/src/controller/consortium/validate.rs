@@ -1,4 +1,5 @@
-//! Spec → [`ValidatedConsortium`].
+//! Validates a Consortium's spec, including the signature of its revocation list, and parses it into a
+//! [`ValidatedConsortium`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,49 +15,52 @@ use crate::name::{AgencyName, ChainKeyName, ConsortiumName};
 use crate::pki::signature;
 use crate::plan::Identity;
 
-/// The shortest and the longest life of a managed chain certificate.
+/// The minimum and maximum lifetime of a chain certificate that the operator issues.
 const VALIDITY: (SignedDuration, SignedDuration) = (
     SignedDuration::from_hours(24),
     SignedDuration::from_hours(100 * 365 * 24),
 );
-/// Separates the registrar's signatures over revocations from every other signature.
+/// The domain separation tag for the registrar's signature over a revocation list.
 const REVOCATIONS_TAG: &[u8] = b"althing/revocations/v1";
 
-/// A Consortium that is known to be right.
+/// A Consortium whose spec has been parsed and validated.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedConsortium {
     pub name: ConsortiumName,
     pub chain_id: u64,
-    /// The edition of its keys, certificates and hashes.
+    /// The set of algorithms (standard or SM) for the consortium's keys, certificates and hashes.
     pub cryptography: Cryptography,
-    /// Set if the chain key is in this namespace.
+    /// How the chain key (root key) is managed, or `None` if it is in another namespace.
     pub registrar: Option<RegistrarMode>,
-    /// The external agencies whose requests are signed: the fingerprint of each one's request.
+    /// The external agencies to which the registrar issues certificates, each with the fingerprint of its approved
+    /// signing request.
     pub admitted: BTreeMap<AgencyName, String>,
-    /// The chain certificates the spec trusts, in its order.
+    /// The chain certificates in `spec.trust.certificates`, in the same order.
     pub trusted: Vec<Certificate>,
-    /// The fingerprint of the one that signs now.
+    /// The fingerprint of the chain certificate that should issue agency certificates (`spec.trust.issuing`).
     pub issuing: Option<String>,
-    /// The agencies that a rollover does not wait for, and until when.
+    /// The agencies that a rollover of the chain certificate does not wait for, each with the time at which its waiver
+    /// expires.
     pub waivers: BTreeMap<AgencyName, Timestamp>,
     pub revocations: RevocationList,
-    /// Whether sealers on the list are cut off before a vote has removed them.
+    /// Whether revoked sealers are disconnected at once, without waiting for a vote to remove them from their groups.
     pub revokes_by_force: bool,
 }
 
 /// How the chain key is managed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegistrarMode {
-    /// The operator makes it, once.
+    /// The operator generates each chain key once, and issues its certificate.
     Managed {
-        /// How long a chain certificate holds.
+        /// The lifetime of each chain certificate.
         validity: SignedDuration,
-        /// The numbers of its keys, ascending.
+        /// The numbers that identify the chain keys, in ascending order. Adding a number starts a rollover to a new
+        /// key.
         keys: Vec<u16>,
     },
-    /// It was put there from outside.
+    /// The user provides the chain key and its certificate in a Secret.
     Provided {
-        /// The Secret it is in.
+        /// The name of the Secret with the chain key (`tls.key`) and its certificate (`tls.crt`).
         secret_name: String,
     },
 }
@@ -64,15 +68,15 @@ pub enum RegistrarMode {
 /// The identities and certificates that are no longer trusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RevocationList {
-    /// NodeIDs.
+    /// The nodeIDs of revoked nodes.
     pub node_ids: BTreeSet<NodeId>,
-    /// Agencies by the common name of their certificate.
+    /// The revoked agencies, identified by the common name of their certificate.
     pub agencies: BTreeSet<String>,
-    /// Serial numbers, lower-case hex without leading zeros.
+    /// The serial numbers of revoked certificates, in lower-case hex without leading zeros.
     pub serials: BTreeSet<String>,
 }
 
-/// Checks a Consortium.
+/// Validates a Consortium's spec. Fails with a `Hold::Stalled` that names the invalid field.
 pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<ValidatedConsortium> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
@@ -152,13 +156,15 @@ fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcom
     }
 }
 
-/// The numbers that can be a key's; a schema lets no others through.
+/// Returns the chain key numbers in `spec.registrar.managed.keys`. Skips values outside 1 to 999, which the schema also
+/// refuses.
 fn key_numbers(managed: &ManagedRegistrar) -> Vec<u16> {
     let numbers = managed.keys.iter().filter_map(|key| u16::try_from(*key).ok());
     numbers.filter(|number| (1..=999).contains(number)).collect()
 }
 
-/// The chain keys that the spec names: made where they are missing.
+/// Returns the identities of the chain keys that `spec.registrar` currently names. The list is empty outside the
+/// registrar's namespace.
 pub fn chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<Identity> {
     let key = |number| Identity::ChainCa(ChainKeyName::new(name.clone(), number));
     match registrar {
@@ -170,7 +176,8 @@ pub fn chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<I
     }
 }
 
-/// The same with every older one: its certificate may still be trusted, and its key is kept for ever.
+/// Returns the identities of all chain keys from number 1 to the newest in `spec.registrar`. Keys that were removed
+/// from the spec are included, because they are never deleted and their certificates may still be trusted.
 pub fn known_chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<Identity> {
     let newest = chain_keys(name, registrar).pop();
     let newest = newest.and_then(|identity| match identity {
@@ -214,7 +221,8 @@ fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
     }
 }
 
-/// A list needs the registrar's signature, except in the registrar's own namespace.
+/// Parses a revocation list and verifies that one of the `trusted` chain keys has signed it. No signature is needed in
+/// the registrar's namespace, where `is_own` is true.
 fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) -> Outcome<RevocationList> {
     // Each name is written into every node's config.ini.
     if let Some(name) = list.agencies.iter().find(|name| !is_plain_value(name)) {
@@ -258,7 +266,8 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
     }
 }
 
-/// The bytes a registrar signs: the tag, the sequence, whether it is by force, and every entry in order, each with its length.
+/// Encodes a revocation list as the bytes that the registrar signs: a tag, the sequence number, the `force` flag, and
+/// the sorted entries with length prefixes.
 pub fn revocations_message(given: &Revocations, list: &RevocationList) -> Vec<u8> {
     let node_ids = list.node_ids.iter().map(ToString::to_string);
     let groups: [Vec<String>; 3] = [

@@ -1,4 +1,5 @@
-//! Whether the other agencies of a group computed the same genesis. Each says so with its signature.
+//! Checks that all founding agencies of a group have computed the same genesis before it starts. Each agency computes
+//! the document from its own manifests and signs the hash.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +15,8 @@ use crate::status::{Obstacle, Reason};
 
 type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
 
-/// Finds another agency's signed genesis hash that differs from ours. It stalls a group that no own node runs yet; afterwards block 0
-/// applies, and the difference is only reported.
+/// Checks whether another agency has signed a different genesis hash for the group. If no local node runs the group
+/// yet, a difference is an error. Afterwards block 0 is fixed, and the difference is returned as a warning.
 pub(super) fn conflicting_hash(
     ctx: &Context<'_>,
     group: &ValidatedGroup,
@@ -58,8 +59,10 @@ pub(super) fn conflicting_hash(
     }
 }
 
-/// Where all sealers are this namespace's, one document is computed once. Where some are others', each agency computes its
-/// own: all of them say the same with their signatures, or a person pins the hash.
+/// Returns why the group must wait for other agencies to confirm its genesis, or `None` if it may start.
+///
+/// A group with only local sealers needs no confirmation. Otherwise all other founding agencies must have signed the
+/// genesis hash, or the user must pin it in `spec.genesis.hash`.
 pub(super) fn unconfirmed(
     ctx: &Context<'_>,
     group: &ValidatedGroup,
@@ -89,7 +92,7 @@ pub(super) fn unconfirmed(
     Some(Obstacle::new(Reason::GenesisUnconfirmed, text))
 }
 
-/// The other agencies that have a seat or a sealer in the genesis.
+/// Returns the external agencies that have a committee seat or a sealer in the group's genesis.
 fn others<'a>(ctx: &Context<'a>, group: &ValidatedGroup) -> BTreeSet<&'a AgencyName> {
     let object = ctx.manifests.groups.get(&group.name);
     let seats = object.and_then(|object| object.spec.genesis.committee.as_ref());
@@ -110,7 +113,7 @@ fn signed<'a>(agencies: &'a Agencies, group: &ValidatedGroup, agency: &AgencyNam
     facts.genesis.iter().find(|signed| signed.group == group.name.as_str())
 }
 
-/// Whether an own node runs the group already.
+/// Returns whether a node of this namespace already runs the group.
 fn runs(ctx: &Context<'_>, group: &ValidatedGroup) -> bool {
     let mut nodes = ctx.manifests.nodes.keys();
     nodes.any(|node| inventory::groups_run(ctx, node).contains(&group.id))

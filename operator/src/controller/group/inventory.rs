@@ -1,4 +1,5 @@
-//! The group numbers in use: declared, run by a node, or ended. Nodes identify a group by its number alone.
+//! Finds the group numbers that are in use: declared by a manifest, run by a node, or left over from a group that has
+//! ended. Nodes identify a group by its number alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +11,14 @@ use crate::controller::Context;
 use crate::name::{GroupName, NodeName};
 use crate::plan::FileRef;
 
-/// The number of a declared group.
+/// Returns a Group's `spec.groupId`, or `None` if it is out of range.
 pub fn id_of(group: &Group) -> Option<GroupId> {
     let id = u32::try_from(group.spec.group_id).ok()?;
     GroupId::try_from(id).ok()
 }
 
-/// The groups a node runs or would run when started: those it was started with, those it says, and those whose files it has.
+/// Returns the groups that a node runs or would run if started: those that it was started with, those that it reports,
+/// and those whose genesis file it has.
 pub(crate) fn groups_run(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId> {
     let process = ctx.observed.processes.get(node).map(|found| &found.process);
     let recorded = process
@@ -32,7 +34,7 @@ pub(crate) fn groups_run(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId
     recorded.chain(reported).chain(groups_written(ctx, node)).collect()
 }
 
-/// The groups whose files a node has.
+/// Returns the groups for which the node has a `group.N.genesis` file.
 pub(crate) fn groups_written(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId> {
     let prefix = ctx
         .placement
@@ -55,8 +57,8 @@ pub(crate) fn groups_written(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<Gro
     written.collect()
 }
 
-/// Names a group that the node runs and that is neither declared (spec/safety.md 11) nor ended. A missing record does not end a group: a
-/// restore of etcd may have lost it.
+/// Returns the display name of a group that the node runs although it has no manifest (spec/safety.md 11) and is not
+/// marked as ended. A missing genesis record does not end a group, because a restore of etcd may have lost it.
 pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet<GroupId>) -> Option<String> {
     let run = groups_run(ctx, node);
     let mut undeclared = run.into_iter().filter(|id| !declared.contains(id)).peekable();
@@ -71,7 +73,8 @@ pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet
     })
 }
 
-/// The groups that have ended here, by number. A manifest that is there again takes the end back.
+/// Returns the groups that are marked as ended in this namespace and have no manifest, by number. Restoring the
+/// manifest revives a group.
 pub(crate) fn ended<'a>(ctx: &Context<'a>) -> BTreeMap<GroupId, &'a GroupName> {
     let ended = ctx
         .observed

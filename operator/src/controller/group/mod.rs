@@ -1,4 +1,5 @@
-//! Group: its genesis, its settings and its members.
+//! The controller for Group objects. A group is one ledger. This module validates its manifest, and determines its
+//! genesis, settings and members.
 
 mod confirm;
 pub(crate) mod inventory;

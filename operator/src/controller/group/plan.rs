@@ -1,4 +1,7 @@
-//! The genesis of a group: recorded wins, else rendered once.
+//! Determines a group's genesis, and resolves the changes that `spec.agreed` declares.
+//!
+//! The genesis is rendered from the manifest once and then recorded. From then on the record takes precedence, and
+//! edits of `spec.genesis` are only reported.
 
 use std::collections::BTreeMap;
 
@@ -20,45 +23,52 @@ use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
 use crate::status::{ObjectRef, Obstacle, Reason};
 
-/// The tolerated lead of a genesis timestamp over this clock.
+/// How far a genesis timestamp may lie in the future, to allow for clock skew.
 const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(1);
 
-/// A group whose genesis is known.
+/// The result of planning a group whose genesis is known.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupFacts {
     pub group: ValidatedGroup,
     pub genesis: GenesisDocument,
-    /// Whether it is still to be recorded.
+    /// Whether the genesis was just rendered from the manifest and has not been recorded yet.
     pub is_new: bool,
-    /// In what the manifest differs from the record.
+    /// A warning that the recorded genesis differs from the manifest, or from the hash that another agency has signed.
     pub difference: Option<Obstacle>,
-    /// The on-chain state that this namespace declares.
+    /// The entries of `spec.agreed` (the desired on-chain state), with names resolved to nodeIDs and accounts.
     pub entries: Vec<Entry>,
-    /// Descriptions of declared entries that cannot be resolved yet.
+    /// Messages about entries of `spec.agreed` that cannot be resolved yet.
     pub lacking: Vec<String>,
-    /// Declared to be free, and not here any more, in words.
+    /// Messages about `Free` entries of `spec.agreed.members` that are ignored because their Node was deleted.
     pub gone: Vec<String>,
-    /// Why nodes must not start the group yet: others may have computed another document, or disagree about the checkpoint.
+    /// The reason why nodes must not start the group yet: other agencies have not confirmed the genesis, or disagree
+    /// about the checkpoint.
     pub unconfirmed: Option<Obstacle>,
     /// The checkpoint that a person has set in `spec.local.checkpoint`.
     pub pinned_checkpoint: Option<CheckpointFile>,
 }
 
-/// The facts of the objects that a group refers to.
+/// The planning results for the consortia, agencies and nodes that a group refers to.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupDependencies<'a> {
-    /// The consortiums.
+    /// The planning result of each Consortium.
     pub chains: &'a BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
     pub agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
-    /// The identities of the nodes.
+    /// The nodeID of each node whose public key is known.
     pub nodes: &'a BTreeMap<NodeName, NodeId>,
-    /// The accounts of the agencies.
+    /// The governance account of each agency, where it is known.
     pub accounts: &'a BTreeMap<AgencyName, Address>,
 }
 
-/// Plans one group's genesis.
+/// Plans one group: loads its recorded genesis or renders a new one, and resolves `spec.agreed`.
+///
+/// # Errors
+///
+/// Fails if a new genesis cannot be rendered, or if the genesis conflicts with the group number, a pinned hash or
+/// another agency's hash.
 pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<'_>) -> Outcome<GroupFacts> {
-    // No `?` yet: a recorded group must go on when its manifest no longer renders, as after a founder is deleted.
+    // No `?` yet: a recorded group must keep running when its manifest no longer renders, as after a founder is
+    // deleted.
     let rendered = render(&group, known, ctx);
     let recorded = ctx
         .observed
@@ -71,7 +81,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     };
     let latest = ctx.now.checked_add(CLOCK_SKEW_MAX).unwrap_or(Timestamp::MAX);
     if is_new && group.genesis.timestamp.0 > latest {
-        // No block follows one of the future.
+        // No block could follow a genesis whose timestamp is in the future.
         let found = group.genesis.timestamp.0;
         return Err(Hold::field("spec.genesis.timestamp", found, "a time in the past"));
     }
@@ -155,7 +165,8 @@ fn sealer_difference(
     })
 }
 
-/// The warning about a manifest that differs from its recorded genesis. It shows known nodes by name instead of by nodeID.
+/// Builds the warning about a manifest that differs from its recorded genesis. Known nodeIDs in `difference` are
+/// replaced by node names.
 fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) -> Obstacle {
     for (name, id) in nodes {
         difference = difference.replace(&id.to_string(), name.as_str());
@@ -167,7 +178,8 @@ fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) ->
     Obstacle::new(Reason::GenesisRecordDiffers, text)
 }
 
-/// Asks the members, because their image may be older than the operator, or a build with native contracts of its own (ADR 0049).
+/// Checks that the local members of a new group have reported support for its protocol version. Their image may be
+/// older than the operator, or a custom build with its own native contracts (ADR 0049).
 fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u32) -> Outcome<()> {
     const FIELD: &str = "spec.genesis.protocolVersion";
     if version == PROTOCOL_VERSION_DEFAULT {
@@ -179,7 +191,7 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
             .get(*name)
             .is_some_and(|node| node.spec.external.is_none())
     };
-    // A lost record is written again although a member that ran the group is down.
+    // Skip members that already run the group, so that a lost record can be rewritten while one of them is down.
     let is_new = |name: &&NodeName| !groups_run(ctx, name).contains(&group.id);
     for node in group.members.iter().filter(is_local).filter(is_new) {
         let Some(&newest) = ctx.observed.protocol_versions.get(node) else {
@@ -195,7 +207,8 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
     Ok(())
 }
 
-/// Whether a record is pinned, was accepted before, or is run by a node. Anybody who may create a ConfigMap can have written any other.
+/// Returns whether a recorded genesis can be trusted without comparing it with the manifest: its hash is pinned, it was
+/// accepted before, or a node runs the group. Anyone who may create a ConfigMap could have written any other record.
 fn is_proven(ctx: &Context<'_>, group: &ValidatedGroup, record: &GenesisDocument) -> bool {
     let status = ctx.facts(&ObjectRef::Group(group.name.clone()));
     let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);
@@ -218,15 +231,16 @@ fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &alt
     Err(Hold::stalled(Reason::GenesisRecordDiffers, text))
 }
 
-/// After a restore, a founder that was deleted long ago keeps the record from being compared.
+/// Appends the advice to set `spec.genesis.hash` to the message of `hold`. This helps after a restore, when the
+/// recorded genesis cannot be compared with the manifest because a founding Node was deleted long ago.
 fn with_pin_advice(mut hold: Hold) -> Hold {
     let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = &mut hold;
     obstacle.message += "; with spec.genesis.hash the recorded genesis is accepted without it";
     hold
 }
 
-/// Refuses a number that is not the recorded one, or under which a node of the consortium has another group: nodes report by number, so
-/// that its ledger would be taken for this Group's.
+/// Fails if `spec.groupId` differs from the recorded genesis, or if a new group takes a number under which a node
+/// already has another group. Nodes report groups by number, so that ledger would be mistaken for this Group's.
 fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDocument, is_new: bool) -> Outcome<()> {
     let id = group.id;
     let recorded = document.genesis.group_id;
@@ -251,7 +265,8 @@ fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDoc
     Ok(())
 }
 
-/// Whether a node has a genesis file of that number with another content, as `generateGroup` leaves one. It may be the only copy.
+/// Returns whether the node has a different genesis file with the same group number, for example from the RPC method
+/// `generateGroup`. That file may be the only copy.
 pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: &GenesisDocument) -> bool {
     let Some(endpoint) = ctx.placement.get(node).filter(|_| ctx.observed.keeps_group_files) else {
         return false;
@@ -293,8 +308,8 @@ fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'
     genesis::make(&group.genesis, &inputs)
 }
 
-/// Drops the `Free` entries of deleted Nodes, provided that every member on the chain is a known Node. An unknown member could be the
-/// deleted one.
+/// Removes the `Free` entries of deleted Nodes from `agreed`, and also returns a message for each. Nothing is removed
+/// unless every member on the chain is a known Node, because an unknown member could be the deleted one.
 fn without_deleted_nodes(
     ctx: &Context<'_>,
     name: &GroupName,

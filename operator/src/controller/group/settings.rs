@@ -1,4 +1,4 @@
-//! `spec.local.settings` → the configuration of `group.N.ini`.
+//! Converts a Group's `spec.local.settings` into the configuration for the nodes' `group.N.ini` files.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -8,9 +8,10 @@ use althing_types::config::{GroupConfig, StorageEngine, group_settings, parse_gr
 use crate::controller::settings::{ini_text, refusal};
 use crate::controller::{Hold, Outcome};
 
-/// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
+/// Parses a Group's `spec.local.settings`. They are rendered as an INI file and read with the node's parser, so that
+/// operator and node interpret them identically. Fails on invalid settings, and on settings for an external database.
 pub(crate) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
-    // Every reconciliation asks, and describing the table renders all of its rows.
+    // Cached, because every reconciliation needs the sections and `group_settings` renders every setting.
     static SECTIONS: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let mut sections: Vec<_> = group_settings().iter().map(|setting| setting.section).collect();
         sections.dedup();
@@ -24,7 +25,7 @@ pub(crate) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
     };
     let text = ini_text(FIELD, settings, section_of, refuse)?;
     let config = parse_group_config(FIELD, &text).map_err(|error| refusal(FIELD, error))?;
-    // The operator must know of a store, to give the node its Secret and its volume.
+    // An external database must be declared on the Node, so that the operator can plan its Secret and volume.
     if config.storage != StorageEngine::RocksDb || !config.store.connection.is_empty() || config.store.restored != 0 {
         let found = "a store in storage.type, storage.connection or storage.restored";
         return Err(Hold::field(FIELD, found, "a store in spec.storage of each Node"));

@@ -1,4 +1,4 @@
-//! Spec → [`ValidatedGroup`].
+//! Validates a Group's spec and parses it into a [`ValidatedGroup`].
 
 use std::collections::BTreeSet;
 
@@ -15,31 +15,32 @@ use crate::controller::{Context, Hold, Outcome, consortium_named};
 use crate::name::{ConsortiumName, GroupName, NodeName};
 use crate::status::Reason;
 
-/// A Group that is known to be right in itself.
+/// A Group whose spec has been parsed and validated. The objects that it refers to may not exist yet.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedGroup {
     pub name: GroupName,
-    /// Its number.
+    /// The group's number, from `spec.groupId`.
     pub id: GroupId,
     pub consortium: ConsortiumName,
-    /// The first sealers, in the manifest's order.
+    /// The sealers in the genesis, in the manifest's order.
     pub sealers: Vec<NodeName>,
-    /// The nodes that hold the group's files: sealers, and future sealers and observers. A node declared to leave keeps the files, because
-    /// leaving happens on the chain.
+    /// The nodes that get the group's files: the genesis sealers, and the sealers and observers in `spec.agreed`. A
+    /// genesis sealer that is declared to leave stays in the set, because leaving happens on the chain.
     pub members: BTreeSet<NodeName>,
-    /// The genesis as the manifest says.
+    /// The manifest's `spec.genesis`, unchanged.
     pub genesis: GroupGenesis,
-    /// The hash it must have.
+    /// The hash that the genesis must have, if `spec.genesis.hash` is set.
     pub pin: Option<B256>,
-    /// By what the group goes on after its quorum was lost.
+    /// The document in `spec.recovery`, with which the committee restarts the group after a permanent loss of quorum.
     pub recovery: Option<Recovery>,
-    /// Settings of `group.N.ini`.
+    /// The parsed `spec.local.settings`, which are written to each member's `group.N.ini`.
     pub config: GroupConfig,
-    /// The end of the announced pause.
+    /// The time until which a restart of a node is allowed to stop the group (`spec.local.pauseUntil`).
     pub pause_until: Option<Timestamp>,
 }
 
-/// Checks a Group.
+/// Validates a Group's spec, including the uniqueness of its number and chain id. Fails with a `Hold::Stalled` that
+/// names the invalid field.
 pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<ValidatedGroup> {
     let spec = &object.spec;
     let consortium = consortium_named(&spec.consortium)?;
@@ -72,7 +73,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     {
         members.insert(node("spec.agreed.members", &member.node)?);
     }
-    // A recorded group runs: refusing it would hold all of its nodes for the sake of one.
+    // A recorded group is already running. Refusing it would block all its nodes because of one.
     if !ctx.observed.genesis.contains_key(name) {
         check_consortium(ctx, &consortium, &sealers, &members)?;
     }
@@ -96,7 +97,8 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     })
 }
 
-/// A node has the chain id and the trust of one consortium, and cannot run a group of another.
+/// Fails if a member of the group belongs to another consortium. A node has the chain id and trusted certificates of
+/// one consortium only.
 fn check_consortium(
     ctx: &Context<'_>,
     consortium: &ConsortiumName,
@@ -128,7 +130,8 @@ fn check_consortium(
     ))
 }
 
-/// Parses a committee's recovery document. The nodes decide its validity, because they have the block that it names.
+/// Parses `spec.recovery` and checks that it is for this group. The nodes verify the rest, because they have the block
+/// that the document names.
 fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     let Some(text) = text else { return Ok(None) };
     let found = parse_recovery("spec.recovery", text);
@@ -144,9 +147,11 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     }
 }
 
-/// A number is used once in a namespace, because nodes report by number. An EVM chain id is used once, because a transaction is valid on
-/// every ledger with its id. A recorded group keeps both against a new one; else the first by name does. Two recorded groups may
-/// share an id, and a number if their consortia differ.
+/// Fails if another Group has the same number or EVM chain id. Nodes report groups by number, and a transaction is
+/// valid on every ledger with its chain id.
+///
+/// A group with a recorded genesis wins against a new one, and otherwise the first by name wins. Two recorded groups
+/// may share a chain id, and also a number if their consortia differ.
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
     let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
     // The names are swapped on purpose: a record wins, and then the smaller name.
@@ -189,7 +194,8 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     }
 }
 
-/// The chain id that Ethereum clients see.
+/// Returns the group's chain id for Ethereum clients: `spec.genesis.evmChainId`, or else the default derived from the
+/// consortium's chain id and the group number.
 fn evm_chain_id(ctx: &Context<'_>, group: &Group) -> Option<u64> {
     if let Some(id) = group.spec.genesis.evm_chain_id {
         return u64::try_from(id).ok();

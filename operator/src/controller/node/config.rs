@@ -1,5 +1,7 @@
-//! `Node.spec` → the node's own configuration types. A field of the manifest that ends in `config.ini` is assigned here and nowhere else,
-//! except addresses and ports, which an edge chooses.
+//! Converts a Node's spec into the node program's configuration types.
+//!
+//! Every field of the spec that ends up in `config.ini` is assigned here, except addresses and ports, which the edge
+//! chooses.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +15,8 @@ use super::settings::node_config;
 use crate::controller::{Hold, Outcome, duration, group};
 use crate::plan::{Endpoint, connection_folder};
 
-/// The node's defaults, overridden by the manifest.
+/// Returns the node's default configuration with the Node's spec applied. Addresses, ports and peers are filled in
+/// later.
 pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
     let mut config = node_config(&spec.settings)?;
     config.encryption.enable = spec.encryption.is_some();
@@ -56,7 +59,8 @@ fn backup_config(backup: &NodeBackup) -> Outcome<BackupConfig> {
     Ok(config)
 }
 
-/// A Group's settings apply to all own nodes, so the storage of one Node takes precedence.
+/// Returns a group's configuration for one node, by applying the Node's `spec.storage` to the Group's `config`. The
+/// Node takes precedence, because the Group's settings apply to all local nodes.
 pub fn group_config(storage: &NodeStorage, endpoint: &Endpoint, mut config: GroupConfig) -> GroupConfig {
     if storage.connection.is_some() {
         connection_folder(storage, endpoint.container.is_some()).clone_into(&mut config.store.connection);
@@ -64,14 +68,15 @@ pub fn group_config(storage: &NodeStorage, endpoint: &Endpoint, mut config: Grou
     with_storage(storage, config)
 }
 
-/// Returns whether the manifests make an own node an archive node of a group. Invalid settings count as absent.
+/// Returns whether the manifests make a local node an archive node of a group. Invalid settings count as absent.
 pub fn is_archive(node: &NodeSpec, group: Option<&GroupSpec>) -> bool {
     let local = group.and_then(|it| it.local.as_ref());
     let config = local.and_then(|it| group::settings::group_config(&it.settings).ok());
     with_storage(&node.storage.clone().unwrap_or_default(), config.unwrap_or_default()).archive
 }
 
-/// Applies the fields of a Node's storage that do not depend on where it runs.
+/// Overrides a group's configuration with those fields of a Node's `spec.storage` that do not depend on where the node
+/// runs.
 fn with_storage(storage: &NodeStorage, mut config: GroupConfig) -> GroupConfig {
     set(&mut config.storage, engine(storage));
     set(&mut config.store.local_blocks, storage.local_blocks);
@@ -87,14 +92,16 @@ fn with_storage(storage: &NodeStorage, mut config: GroupConfig) -> GroupConfig {
     config
 }
 
-/// Keeps the default for an absent field. The schema has already refused numbers that do not convert.
+/// Overwrites `setting` with the value of a manifest field, if the field is set. A number that does not convert is
+/// ignored, because the schema has already refused it.
 fn set<T>(setting: &mut T, field: Option<impl TryInto<T>>) {
     if let Some(Ok(value)) = field.map(TryInto::try_into) {
         *setting = value;
     }
 }
 
-/// The manifest and `[storage] type` have the same names, which a test checks.
+/// Converts `spec.storage.engine` into the node's type by its name. The manifest and `[storage] type` use the same
+/// names, which a test checks.
 fn engine(storage: &NodeStorage) -> Option<StorageEngine> {
     let wanted = serde_json::json!(storage.engine?);
     let wanted = wanted.as_str()?;

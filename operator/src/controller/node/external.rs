@@ -1,4 +1,5 @@
-//! An external node: public facts, accepted when its agency's key has signed them.
+//! Decides whether to accept the manifest of an external node, which another namespace runs. Its nodeID, address and
+//! certificate are accepted only if its agency's key has signed them.
 
 use std::collections::BTreeMap;
 
@@ -11,19 +12,19 @@ use crate::name::AgencyName;
 use crate::pki::inspect;
 use crate::status::{ObjectRef, Reason};
 
-/// A node as it counts.
+/// The decision on which version of a Node's data is used for planning.
 #[derive(Clone, Debug)]
 pub enum Acceptance {
-    /// As its manifest says.
+    /// The manifest is accepted as it is written.
     AsWritten(ValidatedNode),
-    /// As its agency gave it last, and why its manifest is refused or cannot be judged.
+    /// The manifest is refused or cannot be verified, for the given reason. The last accepted data is used instead.
     AsLastAccepted(ValidatedNode, Hold),
-    /// Not at all: nothing of it was ever accepted.
+    /// The manifest is refused, and there is no earlier accepted data to fall back on.
     Rejected(Hold),
 }
 
-/// Local nodes are accepted as they are. An external node keeps its last accepted facts while its manifest is refused or cannot be
-/// verified, so a Git revert removes no peer.
+/// Verifies the attestation of an external node, and decides which data to use. The last accepted data is kept while
+/// the manifest is refused or cannot be verified, so a Git revert removes no peer. Local nodes are always accepted.
 pub fn accept(
     ctx: &Context<'_>,
     node: ValidatedNode,
@@ -68,7 +69,8 @@ fn check(
     };
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
-    // A Node's status is deleted with it. The Agency's status keeps the sequence, against the replay of an old manifest.
+    // A Node's status is deleted with it, so the Agency's status keeps the sequence number to prevent the replay of an
+    // old manifest.
     let of_agency = ctx.facts(&ObjectRef::Agency(node.agency.clone()));
     let newest = of_agency.and_then(|facts| facts.node_sequences.get(node.name.as_str()));
     match external.attestation.as_ref().zip(newest) {
@@ -85,7 +87,8 @@ fn check(
     }
 }
 
-/// The node as its agency gave it last.
+/// Rebuilds an external node from the last accepted nodeID and address in its status. Returns `None` if none were ever
+/// accepted.
 fn last_accepted(ctx: &Context<'_>, node: ValidatedNode) -> Option<ValidatedNode> {
     let facts = ctx.facts(&ObjectRef::Node(node.name.clone()))?;
     let form = NodeForm::External {
@@ -93,6 +96,6 @@ fn last_accepted(ctx: &Context<'_>, node: ValidatedNode) -> Option<ValidatedNode
         address: facts.address.as_deref().and_then(|address| address.parse().ok()),
         certificate: None,
     };
-    // Without an attestation nothing was ever accepted: the status may be of an operator that asked for none.
+    // A status without an attestation does not count. An operator that required none may have written it.
     facts.attestation.as_ref().map(|_| ValidatedNode { form, ..node })
 }

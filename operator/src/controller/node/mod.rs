@@ -1,4 +1,5 @@
-//! Node: its identity, its certificate and its partial configuration. [`crate::node_files`] renders its files.
+//! The controller for Node objects. It validates the manifest, and plans the node's key, certificates, storage and part
+//! of its configuration. [`crate::node_files`] then renders the node's files.
 
 mod config;
 pub mod external;

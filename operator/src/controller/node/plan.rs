@@ -1,4 +1,4 @@
-//! A node's key, once, and its certificate by its agency.
+//! Plans a node's keys and the certificates that its agency issues for them, and checks its image and Secrets.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -16,14 +16,14 @@ use crate::pki::{Profile, Role};
 use crate::plan::{Endpoint, GivenSecret, Identity};
 use crate::status::{ObjectRef, Reason};
 
-/// A node that is known: its identity, and what is needed to run it when it is this namespace's.
+/// The result of planning a node: its nodeID and, for a local node, what is needed to run it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeFacts {
     pub name: NodeName,
     pub agency: AgencyName,
-    /// Its identity.
+    /// The node's public key, which identifies it to peers and on the chain.
     pub node_id: NodeId,
-    /// This namespace's part.
+    /// The certificates and settings of a node that this namespace runs, or `None` for an external node.
     pub own: Option<OwnNode>,
 }
 
@@ -31,29 +31,33 @@ pub struct NodeFacts {
 #[derive(Clone, Debug, PartialEq)]
 pub struct OwnNode {
     pub certificate: Certificate,
-    /// Its agency's certificate.
+    /// The certificate of the agency that issued the node's certificate.
     pub agency_certificate: Certificate,
-    /// The identity presented to clients, if it differs from the node's certificate ([`crate::clients`]).
+    /// The separate certificates for the RPC port, which only the SM edition needs ([`crate::clients`]).
     pub listener: Option<Listener>,
-    /// The certificate of its channel for clients that know only secp256k1.
+    /// The TLS certificate for FISCO SDKs that support only secp256k1.
     pub channel: Certificate,
     pub endpoint: Endpoint,
     pub spec: OwnNodeSpec,
-    /// Where its ledgers are; none without a store.
+    /// How far the node's ledgers have moved into or out of its external database, or `None` if it has no such
+    /// database.
     pub store: Option<NodeStoreStatus>,
     /// The user's Secrets whose files the node gets.
     pub secrets: Vec<GivenSecret>,
 }
 
-/// The listener of a node whose clients know it by other certificates than its peers do.
+/// The TLS certificates of a node's RPC port in the SM edition, where clients cannot use the certificate that peers
+/// see.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
     pub certificate: Certificate,
-    /// The certificate of the agency's client authority, which issued it and those of clients.
+    /// The certificate of the authority that issues the listener's certificate and those of the agency's clients.
     pub authority: Certificate,
 }
 
-/// The identity of a node, as soon as it is known: a genesis needs no certificate.
+/// Returns a node's nodeID, and orders the key of a new local node. Fails with a `Hold` while the key is unavailable.
+///
+/// This is separate from `plan`, because a genesis needs only the nodeID and does not wait for certificates.
 pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) -> Outcome<NodeId> {
     match &node.form {
         NodeForm::External { node_id, .. } => node_id.ok_or_else(|| {
@@ -94,7 +98,7 @@ fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
         .map(|(name, _)| format!("the genesis of Group {name} names it"))
 }
 
-/// The agency of a node, when it is ready.
+/// Returns the planning result of the node's agency, or `Hold::Pending` if that Agency is missing or not ready.
 pub(super) fn agency_of<'a>(
     node: &ValidatedNode,
     agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
@@ -106,7 +110,13 @@ pub(super) fn agency_of<'a>(
     }
 }
 
-/// Plans one node whose identity is known; somebody else's has been accepted before.
+/// Plans a node whose nodeID is known, and adds its missing keys and certificates to `orders`. An external node must
+/// have passed `accept` before.
+///
+/// # Errors
+///
+/// Fails while the agency, the certificates or a Secret are unavailable, and if the image, backup target or storage is
+/// not allowed.
 pub fn plan(
     ctx: &Context<'_>,
     node: &ValidatedNode,
@@ -163,7 +173,8 @@ pub fn plan(
         Identity::Channel(node.name.clone()),
         by_authority.as_ref().unwrap_or(&by_agency),
     );
-    // After the orders, so that a node that runs an image which is no longer allowed still gets its renewals.
+    // The image is checked after the certificates are ordered, so that they are renewed even if it is no longer
+    // allowed.
     let mut spec = spec.clone();
     spec.container.image = inherited::image(ctx.manifests, &node.name).cloned();
     let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
@@ -209,7 +220,7 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
     Ok(secrets)
 }
 
-/// A certificate with the names that the node is reached by.
+/// Returns one of a node's TLS certificates, valid for all its DNS names, and orders a new one when needed.
 fn leaf(
     ctx: &Context<'_>,
     agency: &AgencyFacts,

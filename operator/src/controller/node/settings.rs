@@ -1,4 +1,5 @@
-//! `spec.settings` → the limits in `config.ini`.
+//! Converts a Node's `spec.settings` into the limits in its `config.ini`, and refuses settings that the operator
+//! manages itself.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -10,7 +11,8 @@ use crate::controller::{Hold, Outcome};
 
 const FIELD: &str = "spec.settings";
 
-/// The keys that a manifest may set. Addresses, ports, files and peers are the operator's.
+/// The keys of `config.ini` that a Node's `spec.settings` may set. Addresses, ports, files and peers are excluded,
+/// because the operator manages them.
 static KEYS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
     let is_limit = |it: &Setting| match it.section {
         "rpc" | "p2p" => it.key.starts_with("max_") || it.key == "cors_origin.N",
@@ -29,12 +31,13 @@ fn setting(section: &str, key: &str) -> Option<&'static Setting> {
     KEYS.iter().find(|it| it.section == section && is_named(&it.key))
 }
 
-/// Whether a Node's `spec.settings` takes this key of `config.ini`.
+/// Returns whether a Node's `spec.settings` may set this key of `config.ini`.
 pub fn is_setting(section: &str, key: &str) -> bool {
     setting(section, key).is_some()
 }
 
-/// The node's defaults with these settings, as the node's own reader understands them.
+/// Returns the default node configuration with `spec.settings` applied, using the node's own parser. Fails on a
+/// forbidden key or an invalid value.
 pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeConfig> {
     if settings.is_empty() {
         return Ok(NodeConfig::default());
@@ -48,12 +51,13 @@ pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeCo
         );
         Hold::field(field, "no key that a manifest may set", &accepted)
     };
-    // Before the reader, whose minimums are lower.
+    // Check this first, because the parser's error would name a lower minimum.
     check_manageable(settings)?;
     parse_node_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?).map_err(|error| refusal(FIELD, error))
 }
 
-/// The operator is a client too. Without its reports it permits no restart, not even the one that would correct the limit.
+/// Fails if an RPC limit is too low for the operator's own requests. Without the node's reports the operator allows no
+/// restart, not even the one that would correct the limit.
 fn check_manageable(settings: &BTreeMap<String, String>) -> Outcome<()> {
     for (key, least, also) in [
         ("rpc.max_connections", 16, ""),

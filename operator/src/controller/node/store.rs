@@ -1,4 +1,6 @@
-//! Where a node's ledgers are, and which changes of `spec.storage` keep a complete copy of them (ADR 0080).
+//! Tracks the move of a node's ledgers between its disk and an external database (a *store*), and refuses changes of
+//! `spec.storage` that would leave no complete copy (ADR 0080). Edits of the spec and the node's reports advance the
+//! phase:
 //!
 //! ```text
 //!            engine              every group Ready         RocksDB            every group MovedOut          no connection
@@ -17,12 +19,13 @@ use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::status::{ObjectRef, Reason};
 
-/// The engine, unless it is RocksDB.
+/// Returns the engine of the node's external database, or `None` if the node uses RocksDB on its own disk.
 fn server(storage: &NodeStorage) -> Option<StorageEngine> {
     storage.engine.filter(|engine| *engine != StorageEngine::RocksDB)
 }
 
-/// The node's phase under this spec. Holds a spec that would leave the node without its ledgers.
+/// Returns the phase of the node's move into or out of an external database, or `None` if it uses none. Fails if
+/// `storage` would leave the node without its ledgers.
 pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) -> Outcome<Option<NodeStoreStatus>> {
     let recorded = ctx.facts(&ObjectRef::Node(node.clone())).and_then(|facts| facts.store);
     let recorded = recorded.map(|status| advanced(ctx, node, status));
@@ -31,7 +34,8 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
     let phase = recorded.map(|it| it.phase);
     let refuse = |text: String| Err(Hold::stalled(Reason::InvalidSpec, text));
     if storage.connection.is_none() {
-        // Also during a move in: a group that has moved halts without its store, and a silent node may have moved any.
+        // This also applies during `MovingIn`: a group that has moved halts without its database, and a node that does
+        // not answer may have moved any group.
         if is_superseded || phase.is_some_and(|phase| phase != StorePhase::MovedOut) {
             return refuse(
                 "spec.storage.connection is missing, but the store may have ledgers that the disk lacks. Set engine: RocksDB, and keep the connection \
@@ -70,7 +74,8 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
     Ok(Some(advanced(ctx, node, status)))
 }
 
-/// Ends a move that the node reports as complete.
+/// Advances `MovingIn` to `Stored`, or `MovingOut` to `MovedOut`, once the node reports that all its ledgers have
+/// moved.
 fn advanced(ctx: &Context<'_>, node: &NodeName, status: NodeStoreStatus) -> NodeStoreStatus {
     let phase = match status.phase {
         StorePhase::MovingIn if every_group_is(ctx, node, &[StoreState::Ready, StoreState::Slow]) => StorePhase::Stored,
@@ -80,14 +85,16 @@ fn advanced(ctx: &Context<'_>, node: &NodeName, status: NodeStoreStatus) -> Node
     NodeStoreStatus { phase, ..status }
 }
 
-/// A group of which the node says nothing, such as one that a person has stopped, has not moved.
+/// Returns whether the node reports one of `states` for the external database of each of its groups. A group without a
+/// report, such as one that a user has stopped, makes the result false.
 fn every_group_is(ctx: &Context<'_>, node: &NodeName, states: &[StoreState]) -> bool {
     let (Some(stores), Some(found)) = (ctx.observed.stores.get(node), ctx.observed.processes.get(node)) else {
         return false;
     };
     let mut groups: BTreeSet<_> = found.process.groups.iter().map(|group| group.id).collect();
     groups.extend(stores.keys());
-    // The files that a folder keeps of former groups are never rewritten, and nothing there is dropped.
+    // On a single machine, leftover files of former groups do not count. They are never rewritten, and no disk is
+    // discarded there.
     if !ctx.observed.keeps_group_files {
         groups.extend(inventory::groups_run(ctx, node));
     }

@@ -1,4 +1,4 @@
-//! Spec → [`ValidatedNode`].
+//! Validates a Node's spec and parses it into a [`ValidatedNode`].
 
 use std::cmp::Ordering;
 use std::net::IpAddr;
@@ -15,7 +15,7 @@ use crate::pki::inspect;
 use crate::plan::Container;
 use crate::quantity;
 
-/// A Node that is known to be right in itself.
+/// A Node whose spec has been parsed and validated. References to other objects are not checked yet.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedNode {
     pub name: NodeName,
@@ -23,37 +23,38 @@ pub struct ValidatedNode {
     pub form: NodeForm,
 }
 
-/// Whether a node is local or external.
+/// Whether a node is local (run by this namespace) or external, with the data specific to each case.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NodeForm {
-    /// This namespace's.
+    /// A local node, which this namespace runs.
     Own(Box<OwnNodeSpec>),
-    /// Somebody else's: public facts.
+    /// A node that another namespace runs. Only its public data is known here.
     External {
-        /// Its identity, from `nodeId` or from its certificate.
+        /// The node's public key, from `spec.external.nodeId` or else from its certificate.
         node_id: Option<NodeId>,
-        /// Where it is dialled.
+        /// The host and port at which peers connect to the node.
         address: Option<PeerAddress>,
         certificate: Option<Box<Certificate>>,
     },
-    /// Somebody else's, with facts that cannot be read: what was accepted last counts.
+    /// An external node whose `spec.external` cannot be parsed, with the error. The last accepted data stays in force.
     Unreadable(Hold),
 }
 
-/// A local node's manifest settings, except the ports, which are part of the edge's placement.
+/// The parsed settings from a local Node's spec. The ports are not included, because they are assigned with the node's
+/// `Endpoint`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OwnNodeSpec {
-    /// The address for other agencies, if it differs from the endpoint.
+    /// The address at which other agencies connect to the node, if `spec.p2p.advertise` overrides the default.
     pub advertise: Option<PeerAddress>,
     /// The part of `config.ini` that the manifest determines; [`crate::node_files`] completes it.
     pub config: NodeConfig,
-    /// Overrides `[storage]` in every group of the node.
+    /// The Node's `spec.storage`, which overrides the `[storage]` settings of each of its groups.
     pub storage: NodeStorage,
-    /// Its container, where nodes run in containers.
+    /// The image and resources of the node's container, used where nodes run in containers.
     pub container: Container,
 }
 
-/// Checks a Node.
+/// Validates a Node's spec. Fails with a `Hold::Stalled` that names the invalid field.
 pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
@@ -85,7 +86,8 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     })
 }
 
-/// No node runs in less. The usual slip is `512m`, which is half a byte.
+/// The lowest accepted memory limit for a node. It catches the common mistake `512m`, which Kubernetes reads as half a
+/// byte.
 const MEMORY_MIN: &str = "16Mi";
 
 fn container(spec: &NodeSpec) -> Outcome<Container> {
@@ -96,7 +98,7 @@ fn container(spec: &NodeSpec) -> Outcome<Container> {
         let accepted = format!("at least {MEMORY_MIN}, such as 512Mi (m is a thousandth, Mi a mebibyte)");
         return Err(Hold::field("spec.resources.limits.memory", &memory.0, &accepted));
     }
-    // Keys of a JSON value are in order, so that equal resources are equal texts.
+    // A JSON value sorts its keys, so equal resources give equal text.
     let canonical = |resources| serde_json::to_value(resources).map(|value| value.to_string());
     let resources = spec.resources.as_ref().map(canonical).transpose();
     Ok(Container {
@@ -146,7 +148,7 @@ fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
     })
 }
 
-/// The nodeID that a manifest of somebody else's node states, else its certificate's.
+/// Returns an external node's nodeID from `spec.external.nodeId`, or else from its certificate.
 pub fn external_id(external: &ExternalNode) -> Option<NodeId> {
     let stated = external.node_id.as_ref().and_then(|id| id.parse().ok());
     stated.or_else(|| inspect::first(external.certificate.as_deref()?).ok()?.public_key)

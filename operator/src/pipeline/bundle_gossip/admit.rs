@@ -1,4 +1,5 @@
-//! Checks the bundles that own nodes hold as an import checks a file, and decides the records.
+//! Verifies the bundles that local nodes have received from their peers, and decides which of them to store. A bundle
+//! is an agency's signed public data. It is checked as strictly as one that a user imports from a file.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -18,22 +19,24 @@ use crate::pki::inspect;
 use crate::plan::{Identity, PublicKey};
 use crate::status::Obstacle;
 
-/// Agencies without a manifest whose bundles are kept, for people to approve. The newest certificates go first.
+/// The maximum number of bundles that are kept from agencies without a manifest, for users to approve. Those with the
+/// newest certificates are preferred.
 const UNKNOWN_MAX: usize = 8;
 
-/// The result of admission.
+/// The result of verifying the bundles that local nodes have received by gossip.
 #[derive(Debug, Default)]
 pub(crate) struct Arrivals {
-    /// The records as they should be.
+    /// The bundle data to store for each agency, including data that is unchanged.
     pub(crate) records: BTreeMap<AgencyName, Record>,
-    /// The reason why the newest bundle under a declared agency's name is not stored.
+    /// For each declared agency whose newest received bundle was refused, the reason.
     pub(crate) refusals: BTreeMap<AgencyName, String>,
-    /// Bundles of own agencies that came back from peers, and that no record has. After a restore their numbers are ahead.
+    /// Bundles of local agencies that came back from peers and are not stored here. After a restore, their sequence
+    /// numbers are ahead of the local ones.
     pub(crate) echoes: Vec<(SignedBundle, Contents)>,
 }
 
 impl Arrivals {
-    /// Adds the bundles that own agencies have signed.
+    /// Adds the bundles that local agencies have signed to the records to be stored.
     pub(crate) fn keep_own(&mut self, outcomes: &Outcomes, signed: &BTreeMap<AgencyName, SignedBundle>) {
         for agency in outcomes.agencies.values().flatten() {
             if let Some(bundle) = signed.get(&agency.name) {
@@ -107,7 +110,8 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
     arrivals
 }
 
-/// The key that speaks for a declared agency.
+/// Returns the public key that must sign a declared agency's bundles: the key in the manifest of an external agency, or
+/// the stored key of a local one.
 fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
     match &ctx.manifests.agencies.get(name)?.spec.external {
         Some(external) => pinned_key(external),
@@ -154,7 +158,7 @@ impl From<Hold> for Rejection {
     }
 }
 
-/// One bundle of an agency that is not this namespace's.
+/// A received bundle of an external or unknown agency, with the certificate and key needed to verify it.
 struct Arrival<'a> {
     ctx: &'a Context<'a>,
     name: &'a AgencyName,
@@ -167,11 +171,11 @@ impl Arrival<'_> {
     fn store(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
         let manifests = self.ctx.manifests;
         let record = records.get(self.name);
-        // A record that this key has not signed counts for nothing, whatever its number.
+        // Ignore a stored bundle that this key has not signed, whatever its sequence number.
         let stored = record.and_then(|it| it.bundle.as_ref());
         let before = stored.and_then(|it| Some((it, it.open(&self.key).ok()?)));
         let declared = manifests.agencies.get(self.name);
-        // Own nodes lag behind each other, so an older bundle is no fault.
+        // Some local nodes lag behind others, so an older bundle is not an error.
         let is_older = match (&before, stored) {
             (Some((stored, _)), _) => stored.version() >= self.bundle.version(),
             (None, Some(stored)) => declared.is_none() && began(stored) >= began(self.bundle),
@@ -214,7 +218,8 @@ impl Arrival<'_> {
         Ok(())
     }
 
-    /// Nothing in it is another agency's, every attestation holds, and none is older than that of the bundle before.
+    /// Verifies the contents of a bundle. They must claim no account or Node of another agency, and every attestation
+    /// must be valid and no older than in `before`, the previous bundle.
     fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
         let name = self.name.as_str();
         let facts = &contents.facts;
@@ -265,7 +270,8 @@ impl Arrival<'_> {
     }
 }
 
-/// An agency certificate holds now, under the chain.
+/// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted chain
+/// certificates.
 fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
     let facts = &certificate.facts;
     let mut roots = chain.trusted.iter();
@@ -298,7 +304,8 @@ fn bound_unknown(ctx: &Context<'_>, records: &mut BTreeMap<AgencyName, Record>) 
     }
 }
 
-/// Keeps a newer certificate of an own agency from any partner's bundle: the chain key's signature counts, not the sender.
+/// Finds renewed certificates of local agencies in the stored bundles, and adds them to `records`. Any agency's bundle
+/// may deliver one, because the chain key's signature authenticates it.
 fn keep_renewals(ctx: &Context<'_>, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) {
     let agencies = &ctx.manifests.agencies;
     if agencies.values().all(|it| it.spec.certificate.is_none()) {
@@ -335,7 +342,7 @@ fn keep_renewals(ctx: &Context<'_>, outcomes: &Outcomes, records: &mut BTreeMap<
             .iter()
             .filter(|(of, _)| of == name)
             .filter_map(|(_, pem)| Certificate::read(pem).ok());
-        // Text beside the certificate is the sender's, and would reach the nodes' files.
+        // The sender controls any text around the certificate, and that text would reach the nodes' files.
         let offered = offered.filter(|it| is_plain(&it.pem) && it.pem.matches("-----BEGIN").count() == 1);
         if let Some(newest) = offered.filter(is_renewal).max_by_key(|it| it.facts.not_before) {
             let record = records.entry(name.clone());

@@ -1,6 +1,8 @@
-//! Bundles that came from peers. `admit` decides which are stored, and `overlay` puts stored facts in force at the next plan.
+//! Processes the bundles (signed public data of other agencies) that nodes receive from their peers. `admit` decides
+//! which bundles are stored, and `overlay` applies the stored data in the next plan.
 //!
-//! Gossip does not extend trust: only the key that a manifest pins speaks for an agency, and only about objects that manifests declare.
+//! Gossip does not extend trust. Only the key in an agency's manifest can sign for that agency, and only objects that
+//! have a manifest are updated.
 
 mod admit;
 mod overlay;
@@ -15,7 +17,8 @@ use crate::manifest::read_spec;
 use crate::pki::{inspect, request};
 use crate::plan::{PublicKey, cost};
 
-/// The key that people have confirmed for an external agency: that of its certificate, else of its request.
+/// Returns the public key that a user has approved for an external agency: the key of the certificate in its manifest,
+/// or else of its signing request.
 fn pinned_key(external: &ExternalAgency) -> Option<PublicKey> {
     match &external.certificate {
         Some(pem) => inspect::first(pem).ok()?.key(),
@@ -27,19 +30,22 @@ fn pinned_key(external: &ExternalAgency) -> Option<PublicKey> {
     }
 }
 
-/// A status repeats such a text, and brackets around a certificate could use up the namespace's budget.
+/// Returns whether a PEM text from another agency costs at most 8 KiB of the namespace's memory budget. Statuses repeat
+/// such texts, and padding a certificate with brackets could otherwise exhaust the budget.
 fn is_plain(pem: &str) -> bool {
     cost::cached(pem) <= 8192
 }
 
-/// No API server has checked these facts against the schema.
+/// Returns whether gossiped data about an agency fits the Agency schema and the size limit for PEM texts. No API server
+/// has validated this data.
 fn is_agency(external: &ExternalAgency) -> bool {
     let mut texts = external.certificate.iter().chain(&external.certificate_signing_request);
     texts.all(|pem| is_plain(pem))
         && read_spec::<AgencySpec>("Agency", &json!({"consortium": "c", "external": external}).to_string()).is_some()
 }
 
-/// As [`is_agency`].
+/// Returns whether gossiped data about a node fits the Node schema and the size limit for PEM texts. No API server has
+/// validated this data.
 fn is_node(external: &ExternalNode) -> bool {
     external.certificate.as_deref().is_none_or(is_plain)
         && read_spec::<NodeSpec>("Node", &json!({"agency": "a", "external": external}).to_string()).is_some()

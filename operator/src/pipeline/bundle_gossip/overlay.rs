@@ -1,4 +1,5 @@
-//! Puts stored facts in place of older ones in manifests. The controllers then verify them like any others.
+//! Updates the in-memory manifests with newer data from stored gossiped bundles, such as a renewed certificate or a new
+//! address. The controllers then verify this data as if a user had written it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,16 +16,17 @@ use crate::pki::inspect;
 use crate::plan::{Identity, Observed};
 use crate::status::ObjectRef;
 
-/// The effect of the records on the manifests.
+/// A summary of how gossiped bundles changed the manifests, for the objects' statuses.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Overlaid {
-    /// The objects of which facts from peers are in force.
+    /// The objects whose manifest was updated with newer gossiped data.
     pub(crate) objects: BTreeSet<ObjectRef>,
-    /// The reasons why newer facts are not.
+    /// For each object whose newer gossiped data was not applied, the reason.
     pub(crate) refusals: BTreeMap<ObjectRef, String>,
 }
 
-/// Copies the manifests only if a record has something newer.
+/// Returns the manifests updated with newer data from the stored bundles, and a summary of the changes. The manifests
+/// are copied only if something changes.
 pub(crate) fn overlay<'a>(
     written: &'a NamespaceManifests,
     observed: &Observed,
@@ -53,7 +55,8 @@ struct Overlay<'a, 'o> {
 }
 
 impl Overlay<'_, '_> {
-    /// The first certificate is never taken from peers.
+    /// Replaces a local agency's `spec.certificate` with a newer gossiped certificate for the same key. An agency's
+    /// first certificate is never taken from peers.
     fn own_certificate(&mut self, name: &AgencyName, written: Option<&str>, record: Record) -> Option<()> {
         let written = inspect::first(written?).ok()?;
         let stored = inspect::first(record.certificate.as_deref()?).ok()?;
@@ -98,7 +101,7 @@ impl Overlay<'_, '_> {
         let id = external_id(&stored)?;
         let object = ObjectRef::Node(name.clone());
         let status = self.observed.statuses.iter().find(|status| status.object == object);
-        // A manifest with an empty `external` learns its nodeID once.
+        // A manifest with an empty `external` takes the first gossiped nodeID, which the status then pins.
         let refusal = match external_id(written).or_else(|| status?.facts.node_id) {
             Some(pinned) if pinned == id => None,
             Some(_) => Some("it has another nodeID under this name, and names are never reassigned".to_owned()),
@@ -116,7 +119,8 @@ impl Overlay<'_, '_> {
         Some(())
     }
 
-    /// Of two Nodes with one nodeID the planner stalls the later by name, which could be an own one.
+    /// Returns the Node that already has this nodeID, if any. Gossip must not introduce a duplicate, because planning
+    /// would stall the later Node by name, which could be a local one.
     fn name_of(&self, id: &NodeId) -> Option<&NodeName> {
         let has_it = |name: &NodeName, external: Option<&ExternalNode>| {
             let own = || {
@@ -147,7 +151,8 @@ fn sequence(attestation: Option<&Attestation>) -> i64 {
     attestation.map_or(0, |it| it.sequence)
 }
 
-/// Each part by its own number. The manifest wins a tie: only it has genesis documents.
+/// Merges an agency's data from its manifest and from a stored bundle. For each separately signed part, the higher
+/// sequence number wins. The manifest wins a tie, because only it has genesis documents.
 fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
     let mut genesis = newest(&written.genesis, &stored.genesis, |it| {
         (&it.group, it.attestation.sequence)
@@ -180,6 +185,6 @@ fn newest<T: Clone>(written: &[T], stored: &[T], key: impl Fn(&T) -> (&String, i
             None => all.push(entry.clone()),
         }
     }
-    // Those of the manifest go first: their groups have long begun.
+    // Over the limit, drop the manifest's entries first, because their groups started long ago.
     all.split_off(all.len().saturating_sub(GROUPS_MAX))
 }

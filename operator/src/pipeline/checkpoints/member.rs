@@ -1,4 +1,5 @@
-//! Reads and renders the checkpoint files of one own node in one group.
+//! Reads and renders the checkpoint files of one local node in one group. A checkpoint identifies a block that the node
+//! trusts. A *pinned* checkpoint is one that a user has set in `spec.local.checkpoint`.
 
 use althing_crds::v1alpha1::MemberRole;
 use althing_types::status::GroupStatus;
@@ -13,45 +14,49 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{File, FileContent, FileDigest, FileRef};
 use crate::status::ObjectRef;
 
-/// The suffix of the file that keeps a node's former checkpoint while a person's is unconfirmed.
+/// The suffix of the file that preserves a node's previous checkpoint, until the agency has been in sync with the one
+/// that a user set in its place.
 const FORMER: &str = "-former";
 
-/// The source of a checkpoint.
+/// Where a node's trusted checkpoint came from, as recorded in `group.N.checkpoint-origin`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
-    /// `spec.local.checkpoint`, before any node of the agency has been in sync with it.
+    /// A user set the checkpoint in `spec.local.checkpoint`, and no node of the agency has been in sync with it yet.
     Person,
     PersonConfirmed,
     OtherAgency,
-    /// Recorded only to overwrite [`Self::Person`] in a folder.
+    /// The checkpoint comes from the node's own agency. This is recorded only to overwrite [`Self::Person`] in a
+    /// folder, where old files are not deleted.
     OwnAgency,
 }
 
-/// An own node that has a group's files, or is about to get them.
+/// The checkpoint files and reports of one local node that has a group's files, or is about to get them.
 pub(super) struct Member<'a> {
     pub(super) agency: &'a AgencyName,
-    /// The present contents of its file.
+    /// The current contents of the node's `group.N.checkpoint` file.
     pub(super) recorded: Option<&'a CheckpointFile>,
-    /// The same, unless a person's checkpoint is still unconfirmed: then the contents that it has replaced.
+    /// The checkpoint file on which the next one is based. This is the node's current file, or the previous one while
+    /// the current file has an unconfirmed checkpoint from `spec.local.checkpoint`.
     pub(super) kept: Option<&'a CheckpointFile>,
     pub(super) report: Option<&'a GroupStatus>,
-    /// Its latest checkpoint, if it is in sync.
+    /// The latest checkpoint that the node reports, if the node is in sync.
     pub(super) reported: Option<&'a Checkpoint>,
     /// Whether the recorded checkpoint came from another agency, and the node has not been in sync since.
     pub(super) is_provisional: bool,
-    /// Whether the manifests make it a sealer.
+    /// Whether the Group's manifest declares the node a sealer.
     pub(super) is_sealer: bool,
-    /// Whether it is about to leave the group, or has left.
+    /// Whether the node is declared to leave the group, was voted out, or has left.
     pub(super) is_leaving: bool,
-    /// Whether it has the group in a writable folder, where it refreshes the file by itself.
+    /// Whether the node updates its checkpoint file itself, because it has the group in a writable folder.
     pub(super) writes_own_file: bool,
-    /// Whether neither the chain nor the manifests list it any more.
+    /// Whether neither the chain nor the manifest lists the node as a member of the group any more.
     has_left: bool,
     at: FileRef,
 }
 
 impl<'a> Member<'a> {
-    /// Returns `None` for an external node, and for one that takes no part in the group.
+    /// Collects a node's checkpoint files and reports for a group. Returns `None` if the node is external or does not
+    /// take part in the group.
     pub(super) fn of(
         ctx: &Context<'a>,
         outcomes: &Outcomes,
@@ -105,8 +110,8 @@ impl<'a> Member<'a> {
         Some(member)
     }
 
-    /// Returns the checkpoints of this node that count as its agency's own. The file of a node that has left does not count, because a
-    /// person's correction no longer reaches it.
+    /// Returns this node's stored and reported checkpoints that its agency has confirmed by being in sync. The file of
+    /// a node that has left the group is excluded, because a user's correction no longer reaches it.
     pub(super) fn confirmed(&self) -> impl Iterator<Item = &'a Checkpoint> + use<'a> {
         let recorded = self.kept.filter(|_| !self.is_provisional && !self.has_left);
         recorded
@@ -115,12 +120,13 @@ impl<'a> Member<'a> {
             .chain(self.reported)
     }
 
-    /// Returns the node's file if it holds a person's checkpoint whose confirmation is not recorded.
+    /// Returns the node's checkpoint file if it came from `spec.local.checkpoint` and is not yet recorded as confirmed.
     pub(super) fn pending_pin(&self, ctx: &Context<'_>) -> Option<&'a CheckpointFile> {
         self.recorded.filter(|it| self.has_origin(ctx, Origin::Person, it))
     }
 
-    /// Returns whether this node shows that its agency has been in sync with a person's checkpoint.
+    /// Returns whether this node's files or report show that its agency has been in sync with `pin`, the checkpoint
+    /// that a user has set.
     pub(super) fn confirms(&self, ctx: &Context<'_>, pin: &CheckpointFile) -> bool {
         let has_read_it = self
             .report
@@ -131,7 +137,7 @@ impl<'a> Member<'a> {
             || (has_reached_it && self.has_origin(ctx, Origin::Person, pin))
     }
 
-    /// Returns the contents that a person's checkpoint has replaced.
+    /// Returns the checkpoint file that the node had before `spec.local.checkpoint` replaced it.
     pub(super) fn former(&self, ctx: &Context<'a>) -> Option<&'a CheckpointFile> {
         let genesis = self.recorded?.genesis;
         ctx.observed
@@ -140,12 +146,13 @@ impl<'a> Member<'a> {
             .filter(|it| it.genesis == genesis)
     }
 
-    /// Returns whether `althing up` must write a file that the node otherwise refreshes by itself.
+    /// Returns whether `althing up` must overwrite the checkpoint file of a node that normally updates this file
+    /// itself.
     pub(super) fn needs_write(&self, ctx: &Context<'_>, file: &CheckpointFile, origin: Option<Origin>) -> bool {
         let is_malformed = self.recorded.is_none() && ctx.observed.files.contains_key(&self.at);
         let is_pending = self.pending_pin(ctx).is_some();
         if matches!(origin, Some(Origin::Person | Origin::PersonConfirmed)) {
-            // Not written again after the node has advanced the file.
+            // Write a pinned checkpoint only once, so that the node can advance the file afterwards.
             let is_applied = self.has_origin(ctx, Origin::Person, file) || self.confirms(ctx, file);
             return is_malformed || is_pending || !is_applied;
         }
@@ -165,7 +172,7 @@ impl<'a> Member<'a> {
         wanted.is_at_rest(ctx.observed.files.get(&wanted.at))
     }
 
-    /// Renders `group.N.checkpoint` and the files that its origin needs.
+    /// Renders `group.N.checkpoint`, and its `-origin` and `-former` companion files where `origin` needs them.
     pub(super) fn files(&self, file: &CheckpointFile, origin: Option<Origin>) -> Vec<File> {
         let mut files = vec![File {
             at: self.at.clone(),
@@ -183,7 +190,8 @@ impl<'a> Member<'a> {
         files
     }
 
-    /// Renders the origin with the checkpoint's digest, because in a folder this file outlasts the checkpoint that it describes.
+    /// Renders `group.N.checkpoint-origin`, which says where a checkpoint came from. It includes the checkpoint's
+    /// digest, because in a folder this file outlasts the checkpoint that it describes.
     fn origin_file(&self, origin: Origin, file: &CheckpointFile) -> File {
         let FileDigest(digest) = FileDigest::of(&serde_json::to_string(&file.checkpoint).unwrap_or_default());
         let source = match origin {

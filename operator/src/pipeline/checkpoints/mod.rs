@@ -1,15 +1,16 @@
-//! Decides the contents of each own node's `group.N.checkpoint` (spec/manifests.md 11).
+//! Decides the contents of each local node's `group.N.checkpoint` (spec/manifests.md 11). A checkpoint identifies a
+//! trusted block, against which a node verifies the history that it gets from others.
 //!
-//! The files are the only record. A node gets the first of these that exists:
+//! Checkpoints are stored only in these files. A node gets the first of the following that exists:
 //!
-//! 1. the checkpoint that a person has set in `spec.local.checkpoint`;
+//! 1. the checkpoint that a user has set in `spec.local.checkpoint`;
 //! 2. the checkpoint that the node itself reports while it is in sync;
 //! 3. the newest checkpoint of its own agency;
-//! 4. a checkpoint of another agency in this namespace, or else one that a partner has signed.
+//! 4. a checkpoint of another agency in this namespace, or else one that a partner (an external agency) has signed.
 //!
-//! The first and last kinds are *provisional* until a node of the agency is in sync with them: they can be replaced by any other, and are
-//! not passed on. `group.N.checkpoint-origin` identifies them, and `group.N.checkpoint-former` keeps what a person's checkpoint has
-//! replaced. Nodes read neither file.
+//! The first and last kinds are *provisional* until a node of the agency is in sync with them: they can be replaced by
+//! any other, and are not passed on. `group.N.checkpoint-origin` identifies them, and `group.N.checkpoint-former` keeps
+//! what a user's checkpoint has replaced. Nodes read neither file.
 
 mod member;
 mod partners;
@@ -29,23 +30,26 @@ use crate::plan::File;
 /// The checkpoints of every group whose genesis is known.
 pub(crate) type Checkpoints<'a> = BTreeMap<GroupName, GroupCheckpoints<'a>>;
 
-/// The checkpoints that are known of one group.
+/// All known checkpoints of one group, from which the checkpoint file of each local node is chosen.
 pub(crate) struct GroupCheckpoints<'a> {
     group: &'a GroupFacts,
     members: BTreeMap<&'a NodeName, Member<'a>>,
-    /// The newest checkpoint of each own agency that has one of its own.
+    /// The newest checkpoint of each local agency that its own nodes have confirmed.
     of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
-    /// The checkpoint that these agencies give to an own agency without one.
+    /// The checkpoint that a local agency takes from the other local agencies if it has none of its own. Those of
+    /// sealers are preferred.
     of_namespace: Option<&'a Checkpoint>,
-    /// The partners' checkpoint if one is needed, or their disagreement.
+    /// The checkpoint chosen from those that external agencies have signed, or an error if they disagree. `Ok(None)`
+    /// means that none is needed or offered.
     of_partners: Result<Option<partners::Offer>, partners::Disagreement>,
-    /// The agencies that have been in sync with `spec.local.checkpoint`.
+    /// The local agencies of which a node has been in sync with the checkpoint in `spec.local.checkpoint`.
     pin_confirmed_by: BTreeSet<&'a AgencyName>,
     has_had_blocks: bool,
 }
 
 impl Outcomes {
-    /// Collects the checkpoints in the files and reports of own nodes, and in the bundles of partners.
+    /// Collects each group's checkpoints from the files and reports of local nodes, and from the bundles of external
+    /// agencies.
     pub(super) fn checkpoints<'a>(&'a self, ctx: &Context<'a>) -> Checkpoints<'a> {
         let groups = self.groups.values().flatten();
         groups
@@ -110,7 +114,8 @@ impl<'a> GroupCheckpoints<'a> {
         if is_needed { member.files(&file, origin) } else { vec![] }
     }
 
-    /// Applies the order of precedence that the module's header lists.
+    /// Chooses a node's next checkpoint file, and the origin to record for it. The order of precedence is
+    /// `spec.local.checkpoint`, the node's report, its own agency, other local agencies, and external agencies.
     fn next_file(&self, member: &Member<'_>) -> (CheckpointFile, Option<Origin>) {
         let empty = CheckpointFile::new(self.group.genesis.hash);
         let mut file = member.kept.cloned().unwrap_or(empty);
@@ -149,8 +154,9 @@ impl<'a> GroupCheckpoints<'a> {
         (file, origin)
     }
 
-    /// Returns the checkpoint that an agency signs for its partners. `last`, the text that it signed before, is kept until the sealers or
-    /// recoveries change. An agency whose nodes all leave the group signs none.
+    /// Returns the JSON text of the checkpoint that a local agency signs for external agencies. `last`, the text that
+    /// it signed before, is kept until the sealers or recoveries change. Returns `None` if the agency has no confirmed
+    /// checkpoint or all its nodes are leaving the group.
     pub(super) fn text_to_sign(&self, agency: &AgencyName, last: Option<&str>) -> Option<String> {
         self.members.values().find(|it| it.agency == agency && !it.is_leaving)?;
         let newest = *self.of_agencies.get(agency)?;
@@ -170,18 +176,19 @@ impl<'a> GroupCheckpoints<'a> {
         serde_json::to_string(&file).ok()
     }
 
-    /// Returns whether the highest own ledger is below its checkpoint. The members that it lists are then those of the past.
+    /// Returns whether even the most advanced local node has not reached its trusted checkpoint. The group membership
+    /// that it reports is then out of date.
     pub(super) fn is_ledger_outdated(&self) -> bool {
         let highest = self.reports().max_by_key(|it| it.height);
         highest.is_some_and(|it| is_below_checkpoint(&it.history, it.height))
     }
 
-    /// Returns the reports of the own nodes that have opened the ledger.
+    /// Returns the group's status as reported by each local node that has opened the ledger.
     pub(super) fn reports(&self) -> impl Iterator<Item = &'a GroupStatus> {
         self.members.values().filter_map(|it| it.report)
     }
 
-    /// Returns a note for the Group's status if a person has something to do.
+    /// Returns a message for the Group's status if its checkpoints may need a user's attention.
     pub(super) fn note(&self) -> Option<String> {
         if self.group.pinned_checkpoint.is_some() {
             let text = "spec.local.checkpoint keeps the operator from refreshing checkpoints; remove it when the nodes are in sync";
@@ -202,7 +209,8 @@ impl<'a> GroupCheckpoints<'a> {
     }
 }
 
-/// Makes the former checkpoint count for each node that has a person's checkpoint, unless its agency has been in sync with that.
+/// Sets `kept` to the previous checkpoint for each node whose file came from `spec.local.checkpoint`, unless its agency
+/// has been in sync with that checkpoint. Removing the field then restores the previous one.
 fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a NodeName, Member<'a>>) {
     let is_confirmed = |agency, pin| members.values().any(|it| it.agency == agency && it.confirms(ctx, pin));
     let unconfirmed: BTreeSet<_> = members
@@ -229,7 +237,7 @@ fn has_had_blocks(ctx: &Context<'_>, group: &GroupFacts) -> bool {
     let mut reports = reports
         .chain(observed.checkpoint_reports.values())
         .filter_map(|it| it.get(&id));
-    // The record is lost with the last folder that had the group.
+    // If every folder with the group is gone, its checkpoint files are gone too.
     let genesis_file = format!("group.{id}.genesis");
     let is_lost = observed.started.contains(&group.group.name)
         && !observed.files.keys().any(|at| at.path.ends_with(&genesis_file));

@@ -1,7 +1,9 @@
-//! Chooses a new member's first checkpoint among those that its partners have signed.
+//! Chooses a new member's first checkpoint from the *offers*, the checkpoints that partners (external agencies) have
+//! signed.
 //!
-//! Any partner, even one that was voted out, can sign any height and any sealers, and can claim any nodeID. So a greater height is no
-//! advantage, and an offer needs either a majority or sealers that its authors do not control. If no offer qualifies, a person decides.
+//! Any partner, even one that was voted out, can sign any height and any sealers, and can claim any nodeID. A greater
+//! height is therefore no advantage. An offer needs either a majority, or sealers that its authors do not control. If
+//! no offer qualifies, a user must decide. spec/manifests.md 11 has the exact rules.
 
 use althing_crds::v1alpha1::MemberRole;
 use althing_types::{Checkpoint, CheckpointFile, FaultModel, NodeId};
@@ -13,18 +15,19 @@ use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
 use crate::status::{Obstacle, Reason, abridge_list};
 
-/// A checkpoint that a partner has signed.
+/// A checkpoint of a group that an external agency has signed, for new members to start from.
 #[derive(Clone)]
 pub(super) struct Offer {
     pub(super) agency: AgencyName,
-    /// The nodes that the partner claims, except those that our manifests remove from the group.
+    /// The nodeIDs that the offering agency claims as its own, except those that the local manifest removes from the
+    /// group.
     nodes: Vec<NodeId>,
     pub(super) checkpoint: Checkpoint,
 }
 
 impl Outcomes {
-    /// Withholds a group that no own node has yet, while partners disagree about its checkpoint. A node that started without a checkpoint
-    /// could follow a false chain, and would then confirm it.
+    /// Keeps local nodes from starting a group for the first time while external agencies disagree about its
+    /// checkpoint. A node that started without a checkpoint could follow a false chain, and would then confirm it.
     pub(in crate::pipeline) fn hold_disputed_groups(&mut self, ctx: &Context<'_>) {
         let groups = self
             .groups
@@ -48,7 +51,8 @@ impl Outcomes {
     }
 }
 
-/// Returns the checkpoint to take from the partners, or `None` if they offer none.
+/// Chooses a group's checkpoint from those that external agencies have signed. Returns `None` if they offer none, and
+/// an error if their offers contradict each other.
 pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -65,7 +69,7 @@ pub(super) fn first_checkpoint(
     Err(Disagreement { offers })
 }
 
-/// The partners offer checkpoints that contradict each other.
+/// The error for external agencies that have signed contradictory checkpoints of a group.
 pub(super) struct Disagreement {
     offers: Vec<Offer>,
 }
@@ -87,7 +91,8 @@ impl std::fmt::Display for Disagreement {
     }
 }
 
-/// Returns a partner's offer, unless the partner is revoked or has left the group according to our manifests.
+/// Returns the checkpoint that an external agency has signed for the group, unless the agency is revoked or has left
+/// the group according to the local manifest.
 fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &AgencyFacts) -> Option<Offer> {
     let signed = agency.genesis.iter().find(|it| it.group == group.group.name.as_str())?;
     let file = CheckpointFile::parse(signed.checkpoint.as_deref()?).ok()?;
@@ -119,7 +124,8 @@ fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &Ag
     })
 }
 
-/// Returns the offer to believe, or `None` if there is no offer or the offers contradict each other.
+/// Selects the signed checkpoint to trust. Returns `None` if there are no offers, none qualifies, or another offer
+/// contradicts the best one.
 fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     let all = || offers.iter().map(|it| &it.checkpoint);
     let rank = |offer: &Offer| {
@@ -130,7 +136,8 @@ fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     };
     let mut qualified: Vec<_> = offers.iter().filter(|it| has_majority(it, offers)).collect();
     if qualified.is_empty() {
-        // A former sealer that claims to be in office looks exactly like a new sealer beside an outdated bundle, so neither is believed.
+        // A former sealer that claims to be current looks exactly like a new sealer next to an outdated bundle, so
+        // neither is trusted.
         qualified.extend(offers.iter().filter(|it| {
             seals_in_all(it, offers) && (shares_control(it, offers, model) || has_quorum_in_all(it, offers, model))
         }));
@@ -145,7 +152,8 @@ fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     (!is_contradicted).then_some(best)
 }
 
-/// Returns, for each offer, its number of sealers and how many of them only this offer's agency claims.
+/// Returns a pair for each checkpoint in `offers`: its number of sealers, and how many of them only the agency of
+/// `offer` claims as its nodes.
 fn own_sealers(offer: &Offer, offers: &[Offer]) -> impl Iterator<Item = (usize, usize)> {
     let is_uncontested = move |node: &&NodeId| offers.iter().filter(|it| it.nodes.contains(node)).count() == 1;
     offers.iter().map(move |it| {
@@ -162,18 +170,20 @@ fn own_sealers(offer: &Offer, offers: &[Offer]) -> impl Iterator<Item = (usize, 
     })
 }
 
-/// Returns whether every offer lists a sealer of this offer's agency.
+/// Returns whether every checkpoint in `offers` lists a sealer that belongs to the agency of `offer`.
 fn seals_in_all(offer: &Offer, offers: &[Offer]) -> bool {
     own_sealers(offer, offers).all(|(_, own)| own > 0)
 }
 
-/// Returns whether all offers agree that this offer's agency is a quorum by itself. It could then certify any chain anyway.
+/// Returns whether the agency of `offer` owns a quorum of the sealers in every offered checkpoint. It could then
+/// certify any chain anyway.
 fn has_quorum_in_all(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
     own_sealers(offer, offers).all(|(all, own)| own >= model.quorum(all))
 }
 
-/// Returns whether most offers have the signers of this one. Former members may be the majority, so any minority must list the agency as a
-/// sealer too.
+/// Returns whether more than half of the offered checkpoints have the same sealers and recoveries as `offer`. Former
+/// members could form such a majority, so unless the offers are unanimous, all must also list a sealer of the offering
+/// agency.
 fn has_majority(offer: &Offer, offers: &[Offer]) -> bool {
     let count = offers
         .iter()
@@ -182,8 +192,11 @@ fn has_majority(offer: &Offer, offers: &[Offer]) -> bool {
     count == offers.len() || (count * 2 > offers.len() && seals_in_all(offer, offers))
 }
 
-/// Returns whether an offer lists every agency that claims to seal, and its authors cannot form its quorum. The authors are all agencies
-/// that offer these signers. A sealer counts as theirs unless only other agencies claim it.
+/// Returns whether the checkpoint in `offer` has a sealer of every agency that claims to seal, and its authors cannot
+/// form its quorum alone.
+///
+/// The authors are all agencies that offer the same sealers and recoveries. A sealer counts as theirs unless only other
+/// agencies claim it.
 fn shares_control(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
     let seals_in = |agency: &Offer, of: &Offer| agency.nodes.iter().any(|node| of.checkpoint.sealers.contains(node));
     let (authors, others): (Vec<_>, Vec<_>) = offers
@@ -197,7 +210,7 @@ fn shares_control(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
     controlled.count() < model.quorum(sealers.len()) && others.iter().all(|it| seals_in(it, offer) || !seals_in(it, it))
 }
 
-/// Returns whether two checkpoints have the same sealers and the same signing domain.
+/// Returns whether two checkpoints have the same sealers and the same recoveries, which determine the signing domain.
 pub(super) fn has_same_signers(one: &Checkpoint, other: &Checkpoint) -> bool {
     one.sealers == other.sealers && one.recoveries == other.recoveries
 }

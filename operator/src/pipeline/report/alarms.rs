@@ -1,4 +1,5 @@
-//! The forks and standstills that own nodes report. They change statuses only: restarts and votes are decided without them.
+//! Detects forked and stalled groups from the reports of local nodes. The findings affect only statuses, and not the
+//! decisions on restarts and votes.
 
 use althing_types::status::GroupStatus;
 
@@ -21,7 +22,8 @@ impl StatusContext<'_> {
         Some(Obstacle::new(Reason::Forked, text))
     }
 
-    /// A node that is cut off sees no blocks either, so only those at the greatest height count.
+    /// Returns a finding if the group is stalled: transactions are waiting, but no block is produced. Only the nodes at
+    /// the greatest height count, because a disconnected node sees no new blocks either.
     pub(super) fn standstill(&self, group: &GroupSnapshot) -> Option<Obstacle> {
         let height = self.reports_on(group).map(|(_, it)| it.height).max()?;
         let mut newest = self.reports_on(group).filter(|(_, it)| it.height == height);
@@ -31,7 +33,7 @@ impl StatusContext<'_> {
         })
     }
 
-    /// The reports of the running own nodes that have this group's genesis.
+    /// Returns the group's status as reported by each running local member that has the right genesis.
     fn reports_on<'s>(&'s self, group: &'s GroupSnapshot) -> impl Iterator<Item = (&'s NodeName, &'s GroupStatus)> {
         let members = group.members.iter();
         let members = members.filter(|node| !group.genesis_mismatches.contains_key(*node));

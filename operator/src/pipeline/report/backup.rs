@@ -1,4 +1,4 @@
-//! The backups of a node, as it reports them.
+//! Derives the last backup time and any backup error in a Node's status from the node's report.
 
 use jiff::Timestamp;
 
@@ -6,7 +6,8 @@ use super::StatusContext;
 use crate::name::NodeName;
 
 impl StatusContext<'_> {
-    /// None unless every group of the node has a good backup. While the node does not tell of each, the `known` time stays.
+    /// Returns the time of the oldest among the latest successful backups of the node's groups, or `None` if a group
+    /// has none. Returns `known`, the previous value, while the node does not report on every group.
     pub(super) fn last_backup_time(&self, node: &NodeName, known: Option<Timestamp>) -> Option<Timestamp> {
         let Some(report) = self.current_report(node) else {
             return known;

@@ -1,4 +1,4 @@
-//! The status of a Bridge, from the reports of its own agents.
+//! Builds the status of a Bridge from its planning result and the reports of its local agents.
 
 use althing_bridge_types::{Cause, Problem, Side};
 use althing_crds::v1alpha1::BridgeSignerStatus;
@@ -16,7 +16,7 @@ use crate::status::{
     progress_conditions,
 };
 
-/// The bound of the schema.
+/// The maximum number of entries in a Bridge's `status.signers`, as set by the CRD's schema.
 const SIGNERS_MAX: usize = 64;
 
 impl StatusContext<'_> {
@@ -66,7 +66,8 @@ impl StatusContext<'_> {
         self.status(object, found, facts)
     }
 
-    /// A suspension that stops the bridge under agents that are meant to work. With all own agents suspended, the Bridge is too.
+    /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if
+    /// all local agents are suspended, because the Bridge then counts as suspended itself.
     fn too_few_signers(&self, facts: &BridgeFacts) -> Option<Hold> {
         let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
         let signers = &facts.bridge.signers;
@@ -98,13 +99,13 @@ impl StatusContext<'_> {
         }
     }
 
-    /// None while the agent works, or is suspended.
+    /// Returns why an agency's bridge agent is not working, or `None` if it works or is suspended.
     fn agent_hold(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<Hold> {
         if inherited::suspends_agency(self.ctx.manifests, agency) {
             return None;
         }
         let reported = self.agent_report(facts, agency).and_then(|it| it.obstacle.as_ref());
-        // An agent that is kept as it is still sees the chains.
+        // An agent that cannot be planned keeps running and reading the chains, so its serious findings come first.
         if let Some(grave) = reported.filter(|it| it.cause <= Cause::Unreconciled) {
             return Some(hold_of(grave));
         }
@@ -145,13 +146,14 @@ impl StatusContext<'_> {
     }
 }
 
-/// An agent, as a group's permissions see it.
+/// The credentials of a bridge agent, for checking them against a group's read and send permissions.
 struct Client<'a> {
     agency: &'a str,
     account: Address,
-    /// Otherwise it shows its nodes' admin tokens, and may always read.
+    /// Whether the agent authenticates with its agency's client certificate. Otherwise it uses its nodes' admin tokens,
+    /// and may always read.
     has_certificate: bool,
-    /// Whether its transactions fail.
+    /// Whether the agent reports that its transactions are not getting through.
     is_refused: bool,
 }
 
@@ -185,7 +187,8 @@ const fn obstacle(hold: &Hold) -> &Obstacle {
     obstacle
 }
 
-/// The gravest hold, with the agents that have its reason.
+/// Derives a Bridge's overall state from the most serious problem among its agents. The message names one agent and
+/// counts the others with the same reason.
 fn overall(facts: &BridgeFacts, holds: &[(&AgencyName, Hold)]) -> Progress {
     let lack = facts.lack();
     let of_agents = holds.iter().filter(|(_, hold)| Some(hold) != lack.as_ref());

@@ -1,4 +1,5 @@
-//! The part of statuses that tells where facts came from, and why a bundle was refused.
+//! Adds the results of bundle gossip to statuses: whether an object's data came from its manifest or from peers, which
+//! unknown agencies have appeared, and why a bundle was refused.
 
 use althing_crds::v1alpha1::FactSource;
 

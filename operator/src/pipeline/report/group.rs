@@ -1,4 +1,5 @@
-//! The status of a Group.
+//! Builds the status of a Group: its members and open changes, and the conditions that show whether it has a quorum and
+//! matches its manifest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
@@ -28,7 +29,8 @@ impl StatusContext<'_> {
         let fork = snapshot
             .filter(|_| group.is_ok())
             .and_then(|snapshot| self.fork(snapshot));
-        // The sealers of the other branch look as if they were down, and the advice for that would do harm.
+        // A fork takes precedence. The sealers of the other branch appear to be down, and the advice for that case
+        // would do harm.
         let progress = match self.group_progress(group, snapshot) {
             stalled @ Progress::Stalled(_) => stalled,
             _ if self.is_group_suspended(name) => group_progress(group, snapshot),
@@ -62,7 +64,8 @@ impl StatusContext<'_> {
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
             if let Some(chain) = chain.filter(|_| is_current) {
-                // Asked after the reports, of the node with the most blocks: what it says is the newest.
+                // The chain state is the newest source: it is fetched after the reports, from the node with the most
+                // blocks.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
                 facts.permissions = crate::permissions::in_force(&chain.governance, &self.outcomes.accounts);
@@ -91,7 +94,7 @@ impl StatusContext<'_> {
         status
     }
 
-    /// Remembers that the group has had an archive node, unless a person has declared that it needs none.
+    /// Records in the status that the group has had an archive node, unless an annotation declares that it needs none.
     fn record_archive(&self, name: &GroupName, facts: &mut StatusFacts) {
         let object = self.ctx.manifests.groups.get(name);
         let annotation = object.and_then(|it| {
@@ -105,7 +108,8 @@ impl StatusContext<'_> {
         facts.had_archive_node &= annotation.is_none_or(|it| it != "true");
     }
 
-    /// Records each attestation together with the checkpoint that it covers. While a new signature is pending, the previous pair stays.
+    /// Copies each local agency's signature over the genesis hash into the Group's status, with the checkpoint that it
+    /// covers. While a new signature is pending, the previous pair stays.
     fn record_attestations(&self, name: &GroupName, facts: &mut StatusFacts) {
         for (agency, (attestation, checkpoint)) in self.signed.groups.get(name).into_iter().flatten() {
             facts.attestations.insert(agency.clone(), attestation.clone());
@@ -116,8 +120,8 @@ impl StatusContext<'_> {
         }
     }
 
-    /// Looks at the declared entries and those in force. A genesis keeps a mistake that a vote has corrected, so it counts only until the
-    /// chain is known.
+    /// Returns a warning if the group's declared or current read permission names an unknown agency or certificate. The
+    /// genesis is checked only until the chain's state is known, because it keeps a mistake that a vote has corrected.
     fn unknown_readers(&self, name: &GroupName, facts: &StatusFacts) -> Option<String> {
         let spec = &self.ctx.manifests.groups.get(name)?.spec;
         let on_chain = facts
@@ -196,7 +200,8 @@ impl StatusContext<'_> {
         ConditionUpdate::new(ConditionType::QuorumAtRisk, truth, reason, text)
     }
 
-    /// As [`names`], with the agency to call for each sealer that runs elsewhere.
+    /// Formats sealers as a sorted list like [`names`]. Adds the agency of each external sealer, so that the reader
+    /// knows whom to contact, and marks suspended ones.
     fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
         let names = sealers.into_iter().map(|sealer| {
             let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
@@ -211,7 +216,8 @@ impl StatusContext<'_> {
         join_sorted(names.collect())
     }
 
-    /// Whether a quorum of the group has ever been live, which its status remembers: nodes that start first are no loss.
+    /// Returns whether the Group's previous status shows that it has had a live quorum. This distinguishes a lost
+    /// quorum from a group that is still starting.
     fn had_quorum(&self, object: &ObjectRef) -> bool {
         let mut statuses = self.ctx.observed.statuses.iter();
         let before = statuses.find(|status| status.object == *object);
@@ -219,7 +225,8 @@ impl StatusContext<'_> {
         risk.is_some_and(|risk| risk.status != ConditionStatus::Unknown)
     }
 
-    /// A machine that has more sealers of a group than may fail, and these.
+    /// Finds a machine that hosts more of the group's sealers than may fail. Returns its name and the names of those
+    /// sealers.
     fn overloaded_machine<'a>(
         &'a self,
         snapshot: &'a GroupSnapshot,
@@ -236,12 +243,13 @@ impl StatusContext<'_> {
                 on_machines.entry(machine).or_default().push(node.as_str());
             }
         }
-        // Of a group that tolerates nothing every machine is one too many.
+        // In a group that tolerates no fault, every machine would qualify, so require at least two sealers.
         let is_overloaded = |(_, nodes): &(&str, Vec<&str>)| nodes.len() > tolerated.max(1);
         on_machines.into_iter().find(is_overloaded)
     }
 
-    /// The first own member on which the group has halted, as for a corrupt ledger. No waiting for peers brings it back.
+    /// Describes the first local member on which the group has halted, for example because of a corrupt ledger. Waiting
+    /// for peers does not fix a halt.
     fn halt(&self, snapshot: &GroupSnapshot) -> Option<Obstacle> {
         let mut members = snapshot
             .members
@@ -256,7 +264,8 @@ impl StatusContext<'_> {
         })
     }
 
-    /// The advice for a group without a quorum. A new sealer that answers is not live before it has met a quorum.
+    /// Returns advice for a group without a quorum. It separates absent sealers from those that answer but are not in
+    /// sync, because a newly started sealer is not live until it has reached a quorum.
     fn remedy(&self, snapshot: &GroupSnapshot) -> String {
         let answer = |sealer: &Sealer| {
             let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
@@ -277,6 +286,7 @@ impl StatusContext<'_> {
         }
     }
 
+    /// Explains why fewer sealers than a quorum appear to be live, distinguishing a real loss from missing reports.
     /// Nodes are queried with their agency's credentials, so a missing report proves nothing when the Agency is gone.
     fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> Obstacle {
         let manifests = self.ctx.manifests;
@@ -343,7 +353,8 @@ impl StatusContext<'_> {
     }
 }
 
-/// Whether the group is only declared here. Its sealers then are those of the genesis or of an old status, and none is seen.
+/// Returns whether the group has a manifest here but no local node runs it. Its sealers are then known only from the
+/// genesis or an old status, and none is observed.
 fn is_not_run(snapshot: &GroupSnapshot) -> bool {
     snapshot.members.is_empty() && !snapshot.is_reported && snapshot.non_participants.is_none()
 }
@@ -360,8 +371,8 @@ fn well_known_key(group: &GroupFacts) -> Option<ConditionUpdate> {
     Some(ConditionUpdate::new(kind, ConditionStatus::True, reason, text))
 }
 
-/// Whether a sealer is live, as own nodes that take part say, else as those say that do not. Without an own node that answers, nothing is held
-/// against other agencies' sealers.
+/// Returns whether a sealer counts as live for the Group's status. Reports of participating local nodes are preferred
+/// to those of other local nodes. If no local node answers, external sealers are assumed to be live.
 fn is_up(snapshot: &GroupSnapshot, sealer: &Sealer) -> bool {
     let is_seen = |non_participants: &NonParticipants| sealer.id.is_some_and(|id| non_participants.live.contains(&id));
     sealer.is_live
@@ -379,8 +390,9 @@ fn down(snapshot: &GroupSnapshot) -> impl Iterator<Item = &Sealer> {
     snapshot.sealers.iter().filter(|sealer| !is_up(snapshot, sealer))
 }
 
-/// The unresponsive sealers with another sign of life, if the group has its quorum only with them. The report of a node that misses its
-/// quorum outweighs such signs.
+/// Names the sealers that do not answer the operator but show other signs of life, if the group has a quorum only when
+/// they are counted. Returns `None` if a local node itself reports that it cannot take part, which outweighs such
+/// signs.
 fn unresponsive_quorum(snapshot: &GroupSnapshot) -> Option<String> {
     let unresponsive: Vec<_> = down(snapshot).filter(|sealer| sealer.may_be_live).collect();
     let is_short = (up(snapshot) + 1..=up(snapshot) + unresponsive.len()).contains(&snapshot.quorum());
@@ -391,13 +403,14 @@ fn names<'a>(sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
     join_sorted(sealers.into_iter().map(name_of).collect())
 }
 
-/// Sorted, so that a status that says the same is written once.
+/// Joins names with commas in sorted order, so that the message is stable and causes no needless status update.
 fn join_sorted(mut names: Vec<String>) -> String {
     names.sort();
     names.join(", ")
 }
 
-/// A sealer's name; without a manifest its full nodeID, which a vote to remove it needs.
+/// Returns a sealer's Node name for messages. Without a manifest it returns the full nodeID, which is needed to vote
+/// the sealer out.
 fn name_of(sealer: &Sealer) -> String {
     match (&sealer.node, &sealer.id) {
         (Some(node), _) => node.to_string(),
@@ -430,7 +443,8 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
     }
 }
 
-/// The chain's newest recovery, unless `spec.recovery` is that one or lists it (ADR 0056). Nodes that have its block do not miss it.
+/// Returns a finding if `spec.recovery` neither is nor lists the chain's newest recovery (ADR 0056). Nodes that already
+/// have its block are unaffected, but a new node would stop before it.
 fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
     let newest = chain.governance.recoveries().last()?;
     let state = match &group.group.recovery {
@@ -469,7 +483,7 @@ fn group_in_sync(
         .sealers
         .iter()
         .filter(|sealer| sealer.is_own && !sealer.is_live);
-    // Without a quorum no sealer is in sync: the absent ones are named then, not those that wait for them.
+    // Without a quorum no sealer is in sync, so name only the absent ones, and not those that wait for them.
     let is_short = up(snapshot) < snapshot.quorum() && own.clone().any(|sealer| !is_up(snapshot, sealer));
     let own = own.filter(|sealer| !is_short || !is_up(snapshot, sealer));
     let mut down: Vec<_> = own

@@ -1,4 +1,5 @@
-//! Outcomes → the status of every object.
+//! Builds the status of every object from the planning results and the nodes' reports. This file covers Consortium and
+//! Agency objects, and the submodules cover the other kinds.
 
 mod alarms;
 mod backup;
@@ -35,29 +36,29 @@ use crate::status::{
     conditions, progress_conditions,
 };
 
-/// Everything statuses are made of.
+/// The results of all planning stages, from which the objects' statuses are built.
 pub(crate) struct StatusContext<'a> {
     pub(crate) ctx: &'a Context<'a>,
     pub(crate) outcomes: &'a Outcomes,
     pub(crate) signed: &'a Signatures,
     pub(crate) checkpoints: &'a Checkpoints<'a>,
     pub(crate) revocations: &'a RevocationsByConsortium,
-    /// The manifests that are not in force, with the reasons.
+    /// The objects whose edited spec was refused, each with the reason.
     pub(crate) refused: &'a Refusals,
     pub(crate) runtimes: &'a NodeRuntimes,
     pub(crate) snapshot: &'a NamespaceSnapshot,
     pub(crate) vote_plans: &'a BTreeMap<GroupName, VotePlan>,
     pub(crate) disruptions: &'a [Disruption],
     pub(crate) steps: &'a [Step],
-    /// The nodes that are suspended and have had their turn to stop.
+    /// The suspended nodes that have stopped or are allowed to stop now.
     pub(crate) suspended: &'a BTreeSet<NodeName>,
 }
 
-/// The bound of the schema.
+/// The maximum number of nodes whose attestation sequence number an Agency's status keeps, as set by the CRD's schema.
 const NODE_SEQUENCES_MAX: usize = 256;
 
 impl StatusContext<'_> {
-    /// The statuses of all objects of the namespace.
+    /// Builds the statuses of all objects in the namespace.
     pub(crate) fn statuses(&self) -> Vec<ObjectStatus> {
         let outcomes = self.outcomes;
         let consortiums = outcomes.chains.iter().map(|(name, chain)| self.consortium(name, chain));
@@ -122,12 +123,14 @@ impl StatusContext<'_> {
         }
     }
 
-    /// The facts written last: what was known once is not forgotten when an object is held.
+    /// Returns the data in an object's previous status. The new status starts from it, so that known values survive
+    /// while the object cannot be planned.
     pub(super) fn last_facts(&self, object: &ObjectRef) -> StatusFacts {
         self.ctx.facts(object).cloned().unwrap_or_default()
     }
 
-    /// Whether all of an object's certificates hold, and the first end of them.
+    /// Returns the `CertificatesValid` condition for an object's certificates, and the earliest time at which one of
+    /// them expires.
     pub(super) fn certificates(&self, all: &[&Certificate]) -> (ConditionUpdate, Option<Timestamp>) {
         let expired = all.iter().find(|it| !it.facts.is_valid_at(self.ctx.now));
         let first = all.iter().min_by_key(|it| it.facts.not_after);
@@ -181,7 +184,8 @@ impl StatusContext<'_> {
         self.status(object, found, facts)
     }
 
-    /// A managed chain certificate is renewed as every other. One that was bought ends, and everything under it with it.
+    /// Builds a Consortium's `RenewalNeeded` condition. It is true if the chain certificate is due for renewal and this
+    /// operator does not manage it. Every certificate under it becomes invalid when it expires.
     fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
         let is_managed = matches!(chain.consortium.registrar, Some(RegistrarMode::Managed { .. }));
         let facts = &chain.issuing.facts;
@@ -205,7 +209,8 @@ impl StatusContext<'_> {
         )
     }
 
-    /// Whether the nodes follow what is trusted and what is no more.
+    /// Builds a Consortium's `InSync` condition, which is false while a rollover of the chain certificate or a
+    /// revocation is waiting.
     fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
         let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;
         let revoked = &self.revocations.get(name)?.waiting;

@@ -1,4 +1,5 @@
-//! The status of a Node.
+//! Builds the status of a Node: its public data, and the conditions that show whether it runs, is in sync or waits for
+//! a restart.
 
 use althing_types::GroupId;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
@@ -61,14 +62,16 @@ impl StatusContext<'_> {
         status
     }
 
-    /// A node that waits for its key says so through its halted groups.
+    /// Returns a warning if a node has its encryption key now, but might not obtain it after a restart. A node that is
+    /// still waiting for its key reports halted groups instead.
     fn encryption_note(&self, name: &NodeName) -> Option<String> {
         let status = self.current_report(name)?.encryption.as_ref()?;
         let why = status.problem.as_ref().filter(|_| status.cipher.is_some())?;
         Some(format!("it may not get its data key after a restart: {why}"))
     }
 
-    /// The groups without a manifest in which the node seals all the same: they would miss it.
+    /// Returns the groups in which the node may still be a sealer although their manifest is missing. They are listed
+    /// in its status, because they depend on the node.
     fn sealed_undeclared(&self, name: &NodeName) -> impl Iterator<Item = GroupName> {
         let process = self.ctx.observed.processes.get(name);
         let report = self.ctx.observed.reports.get(name);
@@ -85,7 +88,8 @@ impl StatusContext<'_> {
         groups.map(|group| group.name.clone())
     }
 
-    /// Fills in the current facts of a local node, or the accepted facts of an external one.
+    /// Writes a node's certificate, address and attestation into its status: the current values of a local node, or the
+    /// accepted values of an external one.
     fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut StatusFacts) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
@@ -103,7 +107,7 @@ impl StatusContext<'_> {
                 facts.address = external.address.clone();
                 facts.attestation = external.attestation.clone();
             }
-            // Its agency has no certificate yet.
+            // The node's agency has signed it, but has no certificate yet.
             (Err(_), None) if signed.nodes.contains_key(name) => {
                 facts.address = signed.addresses.get(name).cloned();
                 facts.attestation = signed.nodes.get(name).cloned();
@@ -112,7 +116,8 @@ impl StatusContext<'_> {
         }
     }
 
-    /// Reports the first of: a fault of the manifest, a problem of the pod, a halted group, a step in progress.
+    /// Determines whether a Node is ready, reconciling or stalled. Reports the first that applies: an error in the
+    /// manifest, a problem of the pod, a halted group, or a step in progress.
     fn node_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Progress {
         if node.is_err() {
             return progress(node);
@@ -160,7 +165,7 @@ impl StatusContext<'_> {
             // The routine refresh of a checkpoint must not make a Node unready.
             Step::WriteFile(file) => file.at.node == *name && !is_checkpoint_record(&file.at.path),
             Step::StartProcess(process) | Step::RestartProcess(process) => process.node == *name,
-            // Taking up a new group restarts nothing: the Group's status reports it.
+            // Loading a new group restarts nothing, and the Group's status reports it.
             _ => false,
         };
         match self.steps.iter().find(mine) {
@@ -169,7 +174,8 @@ impl StatusContext<'_> {
         }
     }
 
-    /// A restart or an eviction that waits for its turn. The node works meanwhile, so that it is Ready.
+    /// Builds a Node's `RestartPending` condition, which is true while `rule` blocks a restart or an eviction. The node
+    /// keeps working meanwhile, so it stays `Ready`.
     fn restart_pending(rule: Option<Rule>, waiting: Option<String>) -> ConditionUpdate {
         let (truth, reason) = match rule {
             Some(Rule::UpgradeStopped) => (ConditionStatus::True, Reason::UpgradeStopped),
@@ -184,7 +190,8 @@ impl StatusContext<'_> {
         )
     }
 
-    /// `Ready` is true between two crashes, because the node serves then.
+    /// Builds a Node's `CrashLoop` condition if its container exits repeatedly. `Ready` cannot show this, because it is
+    /// true between two crashes.
     fn crash_loop(&self, name: &NodeName) -> Option<ConditionUpdate> {
         let run = self.ctx.observed.runs.get(name).filter(|run| run.is_looping)?;
         let text = format!(
@@ -199,14 +206,15 @@ impl StatusContext<'_> {
         ))
     }
 
-    /// The report of a node that runs; that of another is stale.
+    /// Returns a node's status report if its process is running. The report of a stopped node is stale.
     pub(super) fn current_report(&self, name: &NodeName) -> Option<&NodeStatus> {
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
         self.ctx.observed.reports.get(name).filter(|_| runs)
     }
 
-    /// The reports of a running node's groups. A group that has ended here is left out: it loses its quorum as its nodes leave it.
+    /// Returns a running node's reports on its groups. Groups that are marked as ended are left out, because they lose
+    /// their quorum as their nodes leave.
     fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupStatus)> {
         let report = self.current_report(name);
         let ended = inventory::ended(self.ctx);
@@ -219,7 +227,7 @@ impl StatusContext<'_> {
             .find_map(|(id, group)| Some((id, group.halted.as_deref()?)))
     }
 
-    /// Said of a node that does not answer.
+    /// Returns the status message for a node that does not answer, with its machine if that is known.
     fn describe_unresponsive(&self, name: &NodeName) -> String {
         let machine = self.ctx.observed.machines.get(name);
         let place = machine.map(|machine| format!("; it is on machine {machine}"));
@@ -282,7 +290,7 @@ impl StatusContext<'_> {
                 "its new pod has not answered yet",
             ),
             Some(ProcessState::Ready) => {
-                // A removal that is agreed leaves nothing to wait for. The Group reports any other.
+                // An agreed removal leaves nothing to wait for. The Group's status reports any other removal.
                 let removed =
                     group_as(GroupRole::Removed).map(|(group, _)| format!(", and removed from group {group}"));
                 let text = format!("in sync and connected{}", removed.unwrap_or_default());
@@ -301,7 +309,8 @@ impl StatusContext<'_> {
     }
 }
 
-/// The rule that blocks a disruption, and a message with the remedy.
+/// Returns the rule that blocks a restart or other disruption, with a message for the status. Returns `None` if the
+/// disruption is allowed.
 fn waiting(disruption: &Disruption) -> Option<(Rule, String)> {
     match &disruption.verdict {
         Verdict::Allowed => None,
@@ -309,7 +318,8 @@ fn waiting(disruption: &Disruption) -> Option<(Rule, String)> {
     }
 }
 
-/// Never `Stalled`: a pod problem ends by itself when its cause does.
+/// Converts a problem of a node's pod into a `Reconciling` state with advice. It is never `Stalled`, because the pod
+/// recovers by itself once the cause is gone.
 fn problem_progress(problem: &PodProblem) -> Progress {
     let (reason, what, next) = match problem.kind {
         PodProblemKind::ImageCannotBePulled => (

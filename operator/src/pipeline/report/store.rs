@@ -1,4 +1,4 @@
-//! The stores in the statuses of Nodes and Groups.
+//! Reports the state of external databases (stores) in the statuses of Nodes and Groups.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,8 @@ use crate::plan::disruption::GroupSnapshot;
 use crate::status::{Obstacle, Progress, Reason, abridge_list};
 
 impl StatusContext<'_> {
-    /// The stores of a node that runs; the report of another is stale.
+    /// Returns the state of each group's external database, as the node reports it. Yields nothing for a stopped node,
+    /// whose report is stale.
     fn stores_of(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &StoreStatus)> {
         let found = self.snapshot.nodes.get(name);
         let runs = found.is_some_and(|node| node.state != ProcessState::Stopped);
@@ -28,7 +29,8 @@ impl StatusContext<'_> {
             .flatten()
     }
 
-    /// The first store that keeps a group from running on the node; faults come before a takeover.
+    /// Describes the first external database that keeps a group from running on the node. A failure takes precedence
+    /// over a copy of the state that is in progress.
     pub(super) fn store_obstacle(&self, name: &NodeName) -> Option<Obstacle> {
         let obstacles = self.stores_of(name).filter_map(|(group, store)| {
             let address = &store.address;
@@ -55,7 +57,9 @@ impl StatusContext<'_> {
         obstacles.min_by_key(|obstacle| obstacle.reason == Reason::TakingOver)
     }
 
-    /// The operator does not replace such a process: if the other one is also somebody's current one, the two would take turns.
+    /// Builds the finding for a node whose external database was claimed by another process with the same key. The
+    /// operator does not restart such a node, because two managed processes would keep taking the database from each
+    /// other.
     fn fenced(&self, name: &NodeName, group: GroupId, address: &str) -> Obstacle {
         let remedy = if self.ctx.observed.queries_nodes {
             format!("kubectl -n {} delete pod {name}-0", self.ctx.manifests.namespace)
@@ -68,7 +72,8 @@ impl StatusContext<'_> {
         Obstacle::new(Reason::Fenced, text)
     }
 
-    /// Describes a change of engine that is under way. The node copies each ledger before it starts that group.
+    /// Describes a move of the node's ledgers into or out of an external database, or returns `None` if none is in
+    /// progress. The node copies each ledger before it starts that group.
     pub(super) fn move_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Option<Progress> {
         let (state, text) = match node.as_ref().ok()?.own.as_ref()?.store?.phase {
             StorePhase::MovingIn => (StoreState::MovingIn, "its ledgers move into the store"),
@@ -88,7 +93,8 @@ impl StatusContext<'_> {
         Some(Progress::Reconciling(obstacle))
     }
 
-    /// The remains of a move, which only a person removes.
+    /// Returns a reminder to remove the database connection or the volume that a completed move of the ledgers has left
+    /// unused. The operator removes neither by itself.
     pub(super) fn store_note(&self, name: &NodeName, store: Option<NodeStoreStatus>) -> Option<String> {
         if store?.phase == StorePhase::MovedOut {
             return Some("its ledgers have left the store: remove spec.storage.connection".to_owned());
@@ -98,7 +104,7 @@ impl StatusContext<'_> {
         is_superseded.then(|| format!("it no longer uses its volume: kubectl -n {namespace} delete pvc {name}-data"))
     }
 
-    /// Describes a store that has more sealers of a group than may fail.
+    /// Describes a database server on which more of the group's sealers depend than may fail.
     pub(super) fn overloaded_store(&self, group: &GroupSnapshot, tolerated: usize) -> Option<String> {
         let mut servers: BTreeMap<&str, (&str, Vec<&str>)> = BTreeMap::new();
         for node in group.sealers.iter().filter_map(|sealer| sealer.node.as_ref()) {
@@ -110,7 +116,7 @@ impl StatusContext<'_> {
                 nodes.push(node.as_str());
             }
         }
-        // Of a group that tolerates nothing every store is one too many.
+        // In a group that tolerates no fault, every server would qualify, so require at least two sealers.
         let (address, mut nodes) = servers
             .into_values()
             .find(|(_, nodes)| nodes.len() > tolerated.max(1))?;

@@ -1,4 +1,5 @@
-//! The statuses of suspended objects. A suspension is no fault, so they are ready.
+//! Adjusts the statuses of objects that `spec.suspend` has stopped. A suspension is intended, so these objects count as
+//! ready.
 
 use super::StatusContext;
 use crate::controller::inherited::{image, suspended_by, suspends_agency};
@@ -6,7 +7,8 @@ use crate::name::{GroupName, NodeName};
 use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list};
 
 impl StatusContext<'_> {
-    /// Adds `Suspended` where a manifest asks for it, and replaces the findings that would call a stopped object broken.
+    /// Adds the `Suspended` condition to `found` if the object is suspended. Once its nodes have stopped, also replaces
+    /// the conditions that would report this as a failure.
     pub(super) fn note_suspension(&self, object: &ObjectRef, found: &mut Vec<ConditionUpdate>) {
         let Some((text, running)) = self.suspension(object) else {
             return;
@@ -25,7 +27,8 @@ impl StatusContext<'_> {
                 ConditionType::Ready if finding.reason == Reason::Done => {
                     *finding = update(finding.kind, ConditionStatus::True, &text);
                 }
-                // An unknown risk also makes the group start like a new one, whose lack of a quorum is no loss.
+                // With `QuorumAtRisk` unknown, a resumed group is treated like a new one, whose missing quorum is not
+                // reported as lost.
                 ConditionType::InSync | ConditionType::QuorumAtRisk if has_ledger => {
                     *finding = update(finding.kind, ConditionStatus::Unknown, &text);
                 }
@@ -35,7 +38,8 @@ impl StatusContext<'_> {
         found.push(update(ConditionType::Suspended, ConditionStatus::True, &text));
     }
 
-    /// The message of a suspended object, and its nodes that still have a process.
+    /// Returns the status message of a suspended object, and those of its nodes that still have a process. Returns
+    /// `None` if the object is not suspended.
     fn suspension(&self, object: &ObjectRef) -> Option<(String, Vec<&NodeName>)> {
         if let ObjectRef::Group(name) = object {
             let text = "all of its nodes here are suspended".to_owned();
@@ -63,7 +67,8 @@ impl StatusContext<'_> {
         Some((text, self.snapshot.nodes.keys().filter(is_its).collect()))
     }
 
-    /// The end of the message of a node whose manifests name another image than it ran last.
+    /// Returns a warning to append to a suspended node's message, if it will resume with a different image than it last
+    /// ran and so skip the canary period.
     fn untried_image(&self, object: &ObjectRef) -> Option<String> {
         let ObjectRef::Node(name) = object else { return None };
         let (last, _) = self.snapshot.last_images.get(name)?;
@@ -73,7 +78,7 @@ impl StatusContext<'_> {
         ))
     }
 
-    /// Whether all own members have stopped or are stopping.
+    /// Returns whether the group has local members, and all of them are suspended and have stopped or are stopping.
     pub(super) fn is_group_suspended(&self, name: &GroupName) -> bool {
         let members = self.snapshot.groups.get(name).map(|group| &group.members);
         members.is_some_and(|members| !members.is_empty() && members.is_subset(self.suspended))

@@ -1,6 +1,6 @@
-//! The own nodes that a group has removed against its manifest.
+//! Detects local nodes that a group's committee has removed although the local manifest did not ask for it.
 //!
-//! The status remembers them, because nothing reports the chain once the last own member has left.
+//! The Group's status remembers them, because nothing reports the chain's state once the last local member has left.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,8 @@ use crate::name::{GroupName, NodeName};
 use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, StatusFacts};
 
 impl StatusContext<'_> {
-    /// Compares the members in `facts` with those of the last status.
+    /// Returns the local nodes that were removed from the group without being declared `Free`, by comparing the members
+    /// in `facts` with those of the previous status.
     pub(super) fn voted_out(&self, group: &GroupName, facts: &StatusFacts) -> Vec<NodeName> {
         let manifests = self.ctx.manifests;
         let before = self.last_facts(&ObjectRef::Group(group.clone()));
@@ -37,7 +38,8 @@ impl StatusContext<'_> {
         removed.map(|(node, _)| node.clone()).collect()
     }
 
-    /// Empty whenever the removed nodes change, which makes the edge read the votes again.
+    /// Returns the agencies or accounts that voted to remove the nodes in `removed`. Returns an empty list whenever
+    /// that set changes, which makes the operator read the votes again.
     pub(super) fn voted_out_by(&self, group: &GroupName, removed: &[NodeName]) -> Vec<String> {
         let before = self.last_facts(&ObjectRef::Group(group.clone()));
         if before.voted_out != removed {

@@ -1,5 +1,7 @@
-//! An agency that waits for its first certificate signs with its key alone, so that its application is complete (ADR 0089). The reader
-//! takes the key from the signing request.
+//! Plans the attestations of an agency that is applying to join a consortium and has no certificate yet.
+//!
+//! The agency signs with its key alone, so that its application is complete (ADR 0089). The recipient takes the public
+//! key from the certificate signing request.
 
 use althing_crds::v1alpha1::{ExternalAgency, ExternalNode};
 

@@ -1,4 +1,5 @@
-//! The bundle that an own agency hands to its nodes. Only a consortium with an external agency has one.
+//! Builds and signs a local agency's bundle: the public data that its nodes gossip to other agencies. A bundle is made
+//! only if the consortium has an external agency.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,7 +21,8 @@ fn object(agency: &AgencyName) -> String {
     format!("Bundle/{agency}")
 }
 
-/// Partners have accepted the numbers in a bundle that came back, and a restored record may be behind them.
+/// Advances the agency's sequence numbers past those in `echoes`, its own bundles as received back from the network.
+/// Partners have accepted those numbers, and attestations restored from a backup may be behind them.
 pub(super) fn continue_after(
     agency: &AgencyName,
     echoes: &[(SignedBundle, Contents)],
@@ -62,7 +64,10 @@ pub(super) fn has_partner(ctx: &Context<'_>, agency: &AgencyFacts) -> bool {
     agencies.any(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())
 }
 
-/// Signs last, and only when all its parts are signed: each change then makes one bundle.
+/// Adds the agency's signed bundle to `signed`, or orders its signature. Returns `None` if there is no signed bundle
+/// now.
+///
+/// Call this last. It waits until all parts of the bundle are signed, so that each change produces only one new bundle.
 pub(super) fn sign(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -151,7 +156,8 @@ fn contents(
     })
 }
 
-/// Whether a group names an external object. Of other groups not even the name leaves the namespace.
+/// Returns whether a Group names an external Node or Agency. Other groups are left out of bundles, so that not even
+/// their names leave the namespace.
 fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
     let genesis = &group.spec.genesis;
     let agreed = group.spec.agreed.iter();
@@ -165,8 +171,10 @@ fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
         || seats.any(|it| agencies.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
 }
 
-/// A Group that a partner's other hash has stalled keeps its own in the bundle. Else both sides would release each other, sign again, and
-/// stall again without end.
+/// Returns a group's signed genesis hash for the agency's bundle, or `None` if it is not signed.
+///
+/// A Group that is stalled by a partner's different hash keeps its own hash in the bundle. Otherwise both sides would
+/// unblock each other, sign again and stall again, without end.
 fn signed_genesis(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -190,7 +198,8 @@ fn signed_genesis(
     })
 }
 
-/// The certificates that this namespace's chain key has issued to external agencies.
+/// Returns the PEM certificates that this namespace's chain key has issued to external agencies of the same consortium
+/// as `own`.
 fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &AgencyFacts) -> BTreeMap<AgencyName, String> {
     let partners = outcomes.agencies.values().flatten();
     let partners = partners.filter(|it| !it.is_own && it.consortium == own.consortium);

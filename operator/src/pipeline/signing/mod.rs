@@ -1,5 +1,8 @@
-//! Attestations for other namespaces. Local agencies sign their own facts, their nodes, the genesis of their groups and their requests to
-//! those groups. The chain key signs the revocation list.
+//! Plans the signatures with which other namespaces verify this namespace's public data.
+//!
+//! Each local agency signs its own data, its nodes, the genesis of its groups, its requests to those groups, and
+//! finally its bundle. The chain key signs the revocation list. Planning has no private keys, so it orders missing
+//! signatures from the edge and finds them in the next observation.
 
 mod applicant;
 mod bundle;
@@ -27,37 +30,41 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 
-/// The bytes of all checkpoints that one agency signs, so that its bundle stays small enough to be gossiped. The schemas have the same bound.
+/// The maximum total size of the checkpoints that one agency signs, so that its bundle stays small enough to be
+/// gossiped. The schemas have the same bound.
 const CHECKPOINT_BYTES_MAX: usize = 48 << 10;
 
-/// The attestations that are up to date; pending ones are absent.
+/// The up-to-date signatures of local agencies and the registrar. Signatures that are only ordered so far are absent.
 #[derive(Debug, Default)]
 pub(crate) struct Signatures {
-    /// With what their nodes trust.
+    /// Each local agency's attestation of itself, with the signed report of which certificates its nodes trust.
     pub(crate) agencies: BTreeMap<AgencyName, (Attestation, Option<AgencyTrust>)>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
     /// The attestations of genesis hashes, each with the checkpoint that it covers.
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
-    /// The requests of local agencies without a seat.
+    /// The signed requests for node roles or a committee seat, from local agencies that cannot vote in the group.
     pub(crate) requests: BTreeMap<GroupName, BTreeMap<AgencyName, SignedRequests>>,
-    /// The gossiped bundles of own agencies.
+    /// The signed bundle of each local agency, which its nodes gossip to other agencies.
     pub(crate) bundles: BTreeMap<AgencyName, SignedBundle>,
-    /// The reason why an own agency's bundle cannot be gossiped.
+    /// For each local agency whose bundle cannot be gossiped, the reason.
     pub(crate) gossip_faults: BTreeMap<AgencyName, String>,
-    /// Where others dial own nodes.
+    /// The `host:port` at which other agencies connect to each local node.
     pub(crate) addresses: BTreeMap<NodeName, String>,
-    /// The registrar's lists, as other namespaces take them.
+    /// The revocation list of each consortium with the registrar's signature, ready for other namespaces to import.
     pub(crate) revocations: BTreeMap<ConsortiumName, Revocations>,
 }
 
-/// An own agency, with or without a certificate.
+/// A local agency that signs statements about groups. It need not have a certificate yet.
 struct Signer {
     name: AgencyName,
     governance_account: Address,
 }
 
-/// The address of an own node inside its cluster or on its machine, with the port that its process listens on: that is another one than is
-/// wanted until its restart. Nodes of one namespace always use it, so that they do not depend on a load balancer.
+/// Returns the peer address of a local node within its cluster or machine. Nodes of one namespace always use this
+/// address, so that they do not depend on a load balancer.
+///
+/// The port is the one that the running process listens on, which can differ from the desired port until the next
+/// restart.
 pub(crate) fn internal_address(ctx: &Context<'_>, node: &NodeName) -> Option<String> {
     let endpoint = ctx.placement.get(node)?;
     let process = ctx.observed.processes.get(node);
@@ -66,7 +73,8 @@ pub(crate) fn internal_address(ctx: &Context<'_>, node: &NodeName) -> Option<Str
     Some(PeerAddress::new(&endpoint.advertise, port).ok()?.to_string())
 }
 
-/// Where others dial an own node. Behind a node port or a load balancer only its manifest knows.
+/// Returns the address at which other agencies connect to a local node. Returns `None` for a node behind a NodePort or
+/// a load balancer whose manifest gives no address.
 fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) -> Option<String> {
     let p2p = ctx
         .manifests
@@ -81,7 +89,8 @@ fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) ->
 }
 
 impl Outcomes {
-    /// Orders the signatures that are missing, and keeps those that are there.
+    /// Returns the signatures that are up to date, and adds the missing ones to `orders`. `echoes` has the local
+    /// agencies' own bundles as received back from the network.
     pub(crate) fn sign(
         &self,
         ctx: &Context<'_>,
@@ -151,7 +160,8 @@ impl Outcomes {
         }
     }
 
-    /// An agency attests a group in which it has a seat or a node, or is to have one.
+    /// Returns whether the agency has, or is declared to get, a committee seat or a node in the group. An agency signs
+    /// the genesis of such groups only.
     fn takes_part(&self, ctx: &Context<'_>, agency: &Signer, group: &GroupFacts) -> bool {
         let Some(object) = ctx.manifests.groups.get(&group.group.name) else {
             return false;

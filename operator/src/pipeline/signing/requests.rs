@@ -1,4 +1,7 @@
-//! Requests of a local agency to a group in which it has no seat. Only agencies with a seat vote on them (spec/governance.md 1).
+//! Signs the requests of a local agency to a group in which it has no committee seat.
+//!
+//! Such an agency cannot vote. It can request roles for its nodes or a seat for itself, and the agencies with a seat
+//! vote on that (spec/governance.md 1).
 
 use althing_crds::v1alpha1::{Agreed, AgreedMember, RequestedSeat, SignedRequests};
 use althing_governance::Governance;
@@ -10,7 +13,8 @@ use crate::controller::group::GroupFacts;
 use crate::governance::Entry;
 use crate::status::ObjectRef;
 
-/// Signs what an agency asks for, where it asks for anything.
+/// Adds the agency's signed requests for node roles or a committee seat to `signed`, or orders the signature. Does
+/// nothing if the agency can vote in the group or has no open request.
 pub(super) fn sign(
     ctx: &Context<'_>,
     agency: &Signer,
@@ -54,7 +58,8 @@ pub(super) fn sign(
     }
 }
 
-/// Whether the agency can vote itself, according to the chain or else the genesis. Without a committee every account can.
+/// Returns whether the agency can vote in the group, according to the chain's state or, if that is unknown, the
+/// genesis. Without a committee every account can vote.
 fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &GroupFacts, chain: Option<&Governance>) -> bool {
     if let Some(state) = chain {
         return state.seats().is_empty() || state.seats().contains_key(&agency.governance_account);
@@ -64,7 +69,8 @@ fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &GroupFacts, chain: Opti
     committee.is_none_or(|committee| committee.seats.iter().any(|seat| seat.agency == agency.name.as_str()))
 }
 
-/// Its own nodes' roles and its own seat, as far as the chain is not known to have decided them.
+/// Returns the entries of `spec.agreed` for the agency's own nodes and its own committee seat, except those that the
+/// chain is known to have decided.
 fn open_requests(
     ctx: &Context<'_>,
     agency: &Signer,

@@ -1,4 +1,5 @@
-//! An agency's bundle reports the chain certificates that its nodes trust, so that a rollover needs no report from each node.
+//! Summarises which chain certificates an agency's nodes trust. The summary goes into the agency's bundle, so that a
+//! rollover of the chain certificate needs no report from each node.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +11,9 @@ use crate::controller::agency::AgencyFacts;
 use crate::controller::attestation::{self, AttestationPlanner, Baseline, Statement};
 use crate::plan::ProcessState;
 
-/// The report common to all running nodes of the agency; `None` while they differ. While a node does not answer, the previous report is
-/// kept, because a restarting node loads the same certificates as the others.
+/// Returns the certificates that all running nodes of the agency trust and present, or `None` while their reports
+/// differ. While a node does not answer, the previously signed report is kept, because a restarting node loads the same
+/// certificates as the others.
 pub(super) fn trust(
     ctx: &Context<'_>,
     agency: &AgencyFacts,
@@ -42,8 +44,8 @@ fn agency_trust(report: CertificateStatus) -> Option<AgencyTrust> {
     })
 }
 
-/// The trust report in the attestation record, if the agency's key signed it together with the current facts. Write access to the record is
-/// thus not enough to forge a report.
+/// Returns the stored report of which certificates the agency's nodes trust, provided that the agency's key signed it
+/// together with the current data. Write access to the stored attestations is thus not enough to forge a report.
 fn last_signed(agency: &AgencyFacts, stated: &ExternalAgency, signing: &AttestationPlanner) -> Option<AgencyTrust> {
     let of = |external| Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
     let signed = signing.last(&of(stated).object())?;
