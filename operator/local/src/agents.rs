@@ -1,4 +1,5 @@
-//! The agents of bridges as processes. Each has a folder with its files and the record of its start.
+//! Runs bridge agents as processes on this machine. Each agent has a folder with its configuration, its key and a
+//! record of its process.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
@@ -21,13 +22,14 @@ use althing_operator::plan::{GivenSecret, Identity, NamespacePlan, PodProblem, P
 const RECORD_FILE: &str = "process.json";
 const OUTPUT_FILE: &str = "log/output.log";
 
-/// An agent that was started here and not stopped on purpose.
+/// A bridge agent that was started from this state directory and has not been deliberately stopped. It may have
+/// crashed.
 #[derive(Clone, Debug)]
 pub struct LocalAgent {
     pub name: AgentName,
-    /// Its pid while it is alive.
+    /// The agent's process id, or `None` if it is not running.
     pub pid: Option<u32>,
-    /// The port on loopback with its status and metrics.
+    /// The loopback port on which the agent serves its status and metrics.
     pub port: u16,
     /// The file that captures standard output and error.
     pub output: PathBuf,
@@ -36,11 +38,11 @@ pub struct LocalAgent {
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Record {
     port: u16,
-    /// None between the decision to start it and its start.
+    /// The agent's process, or `None` if it has not been spawned yet or could not be.
     id: Option<ProcessId>,
-    /// Why it could not be started.
+    /// The reason why the agent could not be started, if it could not.
     failure: Option<String>,
-    /// The SHA-256 of the program that was started.
+    /// The SHA-256 digest of the executable that was started, in hex.
     program: Option<String>,
 }
 
@@ -92,7 +94,8 @@ impl Supervisor {
             .collect())
     }
 
-    /// Stops the agents for which `goes` holds, and returns the processes that were ended. Their folders stay.
+    /// Stops the bridge agents for which `goes` returns true, and returns the processes that were terminated. Their
+    /// folders are kept.
     pub(super) fn stop_agents(
         &self,
         namespace: &Namespace,
@@ -122,7 +125,11 @@ impl Supervisor {
         self.binary.with_file_name(PROGRAM)
     }
 
-    /// `program` is the SHA-256 of [`Self::agent_binary`]. Without one, running agents keep theirs.
+    /// Starts, restarts and stops bridge agents to match the plan. An agent is restarted if its files or its executable
+    /// have changed.
+    ///
+    /// `program` is the SHA-256 digest of [`Self::agent_binary`]. With `None`, the executable is assumed to be
+    /// unchanged.
     pub(super) fn run_agents(
         &self,
         all: &Manifests,
@@ -138,7 +145,7 @@ impl Supervisor {
             let has_changed = self.write_agent_files(all, namespace, name, agent)?;
             let record = read_record(&folder).unwrap_or_default();
             let is_replaced = program.is_some() && program != record.program.as_deref();
-            // It would follow its files by itself, but its next answer might still be about the old ones.
+            // The agent would reload its files by itself, but its next status might still reflect the old ones.
             if has_changed || is_replaced {
                 self.stop_agent(name, &folder, &record)?;
             }
@@ -149,7 +156,8 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Returns whether any file has changed.
+    /// Writes a bridge agent's key, configuration and endpoints, and links its nodes' admin tokens. Returns whether any
+    /// file has changed.
     fn write_agent_files(
         &self,
         all: &Manifests,
@@ -164,7 +172,7 @@ impl Supervisor {
         let mut has_changed = given::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
         has_changed |= given::update_private_file(&folder.join(CONFIG_FILE), Some(config.as_bytes()))?;
         has_changed |= given::write_files(&folder, all, namespace, endpoints.as_slice())?;
-        // Links, because a node makes a new token at each start.
+        // Link instead of copying, because a node generates a new token at each start.
         for node in &agent.nodes {
             let token = self.layout.data(namespace, node).join(ADMIN_TOKEN_FILE);
             durable::link(&folder.join(token_file(node)), &token)?;
@@ -172,7 +180,10 @@ impl Supervisor {
         Ok(has_changed)
     }
 
-    /// The record is written before and after the start, so a crash in between leaves no untracked process.
+    /// Starts a bridge agent, on `last_port` if that is free, and waits until it listens, exits or times out. A failure
+    /// to start is recorded instead of returned.
+    ///
+    /// The process record is written before and after the start, so a crash in between leaves no untracked process.
     fn start_agent(
         &self,
         folder: &Path,
@@ -223,7 +234,8 @@ impl Supervisor {
     }
 }
 
-/// A record that cannot be read says only that a process may run in its folder: it must not keep nodes from being planned.
+/// Reads the process record in a bridge agent's folder. An unreadable file gives an empty record, which means only that
+/// a process may be running there, because it must not keep nodes from being planned.
 fn read_record(folder: &Path) -> Option<Record> {
     durable::read_json(&folder.join(RECORD_FILE)).unwrap_or_else(|_| Some(Record::default()))
 }

@@ -1,4 +1,5 @@
-//! One step of a plan, done completely or not at all.
+//! Applies the steps of a plan to the state directory and the node processes. Each step is applied completely or not at
+//! all.
 
 use zeroize::Zeroizing;
 
@@ -8,7 +9,7 @@ use super::{LocalError, certificates, keys};
 use althing_operator::name::Namespace;
 use althing_operator::plan::{File, FileContent, GenesisRecord, Identity, KeyOrder, Step};
 
-/// Carries a step out.
+/// Applies one step of a plan. A process that it starts is added to `children`.
 pub(super) fn apply(
     supervisor: &Supervisor,
     children: &mut Children,
@@ -64,7 +65,8 @@ pub(super) fn apply(
     }
 }
 
-/// Makes a key unless there is one: "already exists" is read back by the next observation (spec/safety.md 1).
+/// Generates and stores a private key, unless its file already exists. The next observation reads an existing key back
+/// (spec/safety.md 1).
 fn make_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyOrder) -> Result<(), LocalError> {
     let path = supervisor.layout.key(namespace, &order.identity);
     if path.exists() {
@@ -74,7 +76,7 @@ fn make_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyOrder) ->
     durable::create_once(&path, pem.as_bytes(), Mode::Private).map(drop)
 }
 
-/// Reads a private key that must be there.
+/// Reads the PEM file of an identity's private key. Fails with `KeyMissing` if it does not exist.
 pub(super) fn private_key(
     layout: &super::Layout,
     namespace: &Namespace,

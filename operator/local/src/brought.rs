@@ -1,4 +1,5 @@
-//! Keys that Secrets among the manifests bring, under the names that they have on a cluster. They are kept unencrypted, like all others here.
+//! Imports private keys that users supply in Secrets among the manifests. The Secrets have the same names as on
+//! Kubernetes. The keys are stored unencrypted, like all others in the state directory.
 
 use althing_key_files::{PASSPHRASE, certificate_over};
 
@@ -8,7 +9,8 @@ use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 
-/// Writes the keys that are missing, and the registrar's pair whenever it differs.
+/// Copies user-supplied keys from Secrets into the state directory. The registrar's key and certificate are replaced
+/// whenever they differ. Any other key is written once, and a different one is an error.
 pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManifests) -> Result<(), LocalError> {
     let namespace = &manifests.namespace;
     for (identity, name) in key_secrets(manifests) {
@@ -20,7 +22,7 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
             why,
         };
         let Some(file) = secret.get("key.pem").or_else(|| secret.get("tls.key")) else {
-            // It is that of a store, with a name that only looks like a key's.
+            // The Secret has another purpose, such as a database connection, and only its name matches.
             continue;
         };
         let key = PrivateKey::in_secret(identity.purpose(), file, secret.get(PASSPHRASE))
@@ -46,7 +48,7 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
     Ok(())
 }
 
-/// The identities whose keys people bring, each with the name of its Secret.
+/// Lists the identities whose keys users may supply, each with the name of its Secret.
 fn key_secrets(manifests: &NamespaceManifests) -> Vec<(Identity, String)> {
     let mut key_secrets = vec![];
     for (name, consortium) in &manifests.consortiums {

@@ -1,4 +1,4 @@
-//! Certificates and requests, by the keys of this state directory.
+//! Creates certificates, signing requests and attestations with the private keys in the state directory.
 
 use super::apply::private_key;
 use super::{Layout, LocalError, durable, keys};
@@ -22,14 +22,14 @@ fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<Pr
     })
 }
 
-/// Makes a certificate signing request, in PEM.
+/// Creates a certificate signing request with the identity's stored key, and returns it in PEM.
 pub(super) fn request(layout: &Layout, namespace: &Namespace, order: &RequestOrder) -> Result<String, LocalError> {
     let what = format!("make the certificate request of {}", order.identity);
     let key = key(layout, namespace, &order.identity)?;
     pki_request::make(order, &key).map_err(|error| failed(&what, error))
 }
 
-/// Signs what an agency gives away; the record of it.
+/// Signs the statements in `order` with the signer's stored key, and returns all that key's attestations as JSON.
 pub(super) fn attest(layout: &Layout, namespace: &Namespace, order: &AttestationOrder) -> Result<String, LocalError> {
     let what = format!("attest for {}", order.signer);
     let key = key(layout, namespace, &order.signer)?;
@@ -37,7 +37,7 @@ pub(super) fn attest(layout: &Layout, namespace: &Namespace, order: &Attestation
     Ok(record.to_text())
 }
 
-/// Issues a certificate, in PEM.
+/// Issues a certificate with the issuer's stored key, and returns it in PEM.
 pub(super) fn issue(layout: &Layout, namespace: &Namespace, order: &CertificateOrder) -> Result<String, LocalError> {
     let what = format!("issue the certificate of {} by {}", order.subject, order.issuer);
     let issuer_key = key(layout, namespace, &order.issuer)?;
@@ -65,7 +65,8 @@ enum SubjectError {
     Request(String),
 }
 
-/// The public key that is certified: of a request from elsewhere, else of the subject's own key.
+/// Returns the public key to certify: that of the order's signing request if there is one, and otherwise that of the
+/// subject's stored key.
 fn subject(layout: &Layout, namespace: &Namespace, order: &CertificateOrder) -> Result<PublicKey, SubjectError> {
     match &order.request {
         Some(pem) => {

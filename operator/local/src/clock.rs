@@ -1,4 +1,5 @@
-//! Notices that the calendar has jumped since the last run, by the time since the boot, which cannot be set.
+//! Detects a jump of the wall clock between two runs, by comparing it with the system's uptime, which cannot be set. A
+//! wrong clock would give certificates wrong dates.
 
 use std::fs;
 
@@ -7,21 +8,23 @@ use serde::{Deserialize, Serialize};
 
 use super::ProcessId;
 
-/// Less is a correction by a time service, and harms no certificate.
+/// The smallest change of the wall clock that counts as a jump. Smaller ones are corrections by a time service, and
+/// harm no certificate.
 const JUMP_MIN: SignedDuration = SignedDuration::from_hours(1);
 
-/// Both clocks at one moment.
+/// A simultaneous reading of the wall clock and the system's uptime, with the id of the current boot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ClockSnapshot {
     now: Timestamp,
     boot: String,
-    /// Suspended time included (proc(5)).
+    /// The seconds since the system booted, including time spent suspended (proc(5)).
     uptime_seconds: i64,
 }
 
 impl ClockSnapshot {
-    /// `None` if `/proc` cannot be read.
+    /// Reads the uptime and the boot id, and pairs them with the wall-clock time `now`. Returns `None` if `/proc`
+    /// cannot be read.
     pub(super) fn take(now: Timestamp) -> Option<Self> {
         let uptime = fs::read_to_string("/proc/uptime").ok()?;
         Some(Self {
@@ -31,7 +34,8 @@ impl ClockSnapshot {
         })
     }
 
-    /// How far the calendar has jumped since `earlier`; negative is back. Across a boot only a jump back shows.
+    /// Returns how far the wall clock has jumped since `earlier`, or `None` if by less than an hour. A negative value
+    /// is a jump backwards, the only kind that is detectable across a reboot.
     pub(super) fn jump_since(&self, earlier: &Self) -> Option<SignedDuration> {
         let shown = self.now.duration_since(earlier.now);
         let jump = if self.boot == earlier.boot {

@@ -1,5 +1,5 @@
-//! Files that are there completely or not at all: written under a temporary name, synced, put in place in one step, and the
-//! folder synced after it.
+//! Crash-safe file operations for the state directory. A file is written under a temporary name, synced and atomically
+//! moved into place, and then its folder is synced. It therefore exists completely or not at all.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -9,17 +9,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::LocalError;
 
-/// The prefix of temporary files. Any that the holder of the state directory's lock finds are leftovers.
+/// The name prefix of temporary files. Any that exist when the state directory is locked are left over from an
+/// interrupted run.
 const TEMPORARY: &str = ".new-";
-/// Bytes of a file of ours that are read.
+/// The maximum size in bytes of a file that is read from the state directory.
 pub(super) const READ_MAX: u64 = 4 * 1024 * 1024;
 
 /// The read permissions of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
-    /// The owner only: 0600.
+    /// Only the owner may read the file (mode 0600).
     Private,
-    /// All users: 0644.
+    /// All users may read the file (mode 0644).
     Public,
 }
 
@@ -32,7 +33,7 @@ impl Mode {
     }
 }
 
-/// Makes a folder and those above it, 0700.
+/// Creates a folder and its missing parents, with mode 0700.
 pub(super) fn make_folder(path: &Path) -> Result<(), LocalError> {
     DirBuilder::new()
         .recursive(true)
@@ -41,17 +42,17 @@ pub(super) fn make_folder(path: &Path) -> Result<(), LocalError> {
         .map_err(|e| LocalError::file("make folder", path, e))
 }
 
-/// Writes a file, replacing what was there.
+/// Atomically writes a file, replacing any existing one.
 pub(super) fn replace(path: &Path, bytes: &[u8], mode: Mode) -> Result<(), LocalError> {
     let temporary = write_temporary(path, bytes, mode)?;
     let renamed = fs::rename(&temporary, path).map_err(|e| LocalError::file("write", path, e));
     finish(path, &temporary, renamed)
 }
 
-/// Writes a file unless one is there; then it is left alone and `false` returned.
+/// Atomically creates a file. Returns `false`, and changes nothing, if it already exists.
 pub(super) fn create_once(path: &Path, bytes: &[u8], mode: Mode) -> Result<bool, LocalError> {
     let temporary = write_temporary(path, bytes, mode)?;
-    // A hard link never replaces what is there, which a rename would.
+    // Unlike a rename, a hard link never replaces an existing file.
     match fs::hard_link(&temporary, path) {
         Err(e) if e.kind() == io::ErrorKind::AlreadyExists => finish(path, &temporary, Ok(())).map(|()| false),
         linked => finish(path, &temporary, linked.map_err(|e| LocalError::file("write", path, e))).map(|()| true),
@@ -80,7 +81,8 @@ fn write_temporary(path: &Path, bytes: &[u8], mode: Mode) -> Result<PathBuf, Loc
     written.map(|()| temporary)
 }
 
-/// Removes the temporary name, which a rename has consumed already, and makes the folder's new state durable.
+/// Completes an atomic write: removes the temporary file if it still exists and, if `outcome` is a success, syncs the
+/// folder.
 fn finish(path: &Path, temporary: &Path, outcome: Result<(), LocalError>) -> Result<(), LocalError> {
     match fs::remove_file(temporary) {
         Err(e) if e.kind() != io::ErrorKind::NotFound && outcome.is_ok() => {
@@ -94,7 +96,7 @@ fn finish(path: &Path, temporary: &Path, outcome: Result<(), LocalError>) -> Res
         .map_err(|e| LocalError::file("sync folder", folder, e))
 }
 
-/// Removes a file; that it is not there is fine.
+/// Removes a file. A missing file is not an error.
 pub(super) fn remove(path: &Path) -> Result<(), LocalError> {
     match fs::remove_file(path) {
         Err(e) if e.kind() != io::ErrorKind::NotFound => Err(LocalError::file("remove", path, e)),
@@ -112,7 +114,7 @@ pub(super) fn link(path: &Path, target: &Path) -> Result<(), LocalError> {
     std::os::unix::fs::symlink(target, path).map_err(|e| LocalError::file("link", path, e))
 }
 
-/// Reads a file of ours; none when it is not there.
+/// Reads a file, or returns `None` if it does not exist. Fails if it is larger than `READ_MAX`.
 pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, LocalError> {
     let file = match File::open(path) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -132,7 +134,7 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, LocalError> {
     }
 }
 
-/// Reads a text file of ours; none when it is not there.
+/// Reads a UTF-8 text file, or returns `None` if it does not exist.
 pub(super) fn read_text(path: &Path) -> Result<Option<String>, LocalError> {
     let Some(bytes) = read(path)? else { return Ok(None) };
     let text = String::from_utf8(bytes);
@@ -142,7 +144,7 @@ pub(super) fn read_text(path: &Path) -> Result<Option<String>, LocalError> {
     })
 }
 
-/// Reads a JSON file of ours; none when it is not there.
+/// Reads and parses a JSON file, or returns `None` if it does not exist.
 pub(super) fn read_json<T: serde::de::DeserializeOwned>(path: &Path) -> Result<Option<T>, LocalError> {
     let Some(bytes) = read(path)? else { return Ok(None) };
     let value = serde_json::from_slice(&bytes);
@@ -152,7 +154,7 @@ pub(super) fn read_json<T: serde::de::DeserializeOwned>(path: &Path) -> Result<O
     })
 }
 
-/// Writes a JSON file of ours.
+/// Atomically writes a value as a pretty-printed JSON file.
 pub(super) fn write_json<T: serde::Serialize>(path: &Path, value: &T, mode: Mode) -> Result<(), LocalError> {
     let mut bytes = serde_json::to_vec_pretty(value).map_err(|e| LocalError::Malformed {
         path: path.to_owned(),
@@ -162,7 +164,7 @@ pub(super) fn write_json<T: serde::Serialize>(path: &Path, value: &T, mode: Mode
     replace(path, &bytes, mode)
 }
 
-/// The entries of a folder by name, ascending; none when it is not there. Leftovers of an interrupted write are not listed.
+/// Returns the sorted names of a folder's entries, without temporary files. A missing folder gives an empty list.
 pub(super) fn entries(folder: &Path) -> Result<Vec<String>, LocalError> {
     let listed = match fs::read_dir(folder) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),

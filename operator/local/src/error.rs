@@ -1,4 +1,5 @@
-//! Errors of the local edge. Messages give the operation, the place, the cause and the remedy.
+//! The error type for running nodes on one machine. Each message gives the operation, the affected path or node, the
+//! cause and the remedy.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,128 +7,129 @@ use std::path::{Path, PathBuf};
 use althing_operator::name::{AgentName, Namespace, NodeName};
 use althing_operator::plan::Identity;
 
-/// Why the local edge could not do something. Nothing was left half done.
+/// An error in reading or changing the state directory, or in managing its processes. The failed operation leaves
+/// nothing half done.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LocalError {
-    /// The file system refused.
+    /// A file system operation failed.
     #[error("{verb} {}: {source}; {advice}", path.display())]
     File {
-        /// The attempted operation.
+        /// The operation that failed, such as `read` or `write`.
         verb: &'static str,
-        /// On what.
+        /// The file or folder on which the operation failed.
         path: PathBuf,
-        /// The system's answer.
+        /// The operating system's error.
         source: io::Error,
         advice: &'static str,
     },
-    /// A file of ours holds something we did not write.
+    /// A file in the state directory has invalid contents.
     #[error("read {}: {why}; restore it from a copy, or move it away if it is not needed", path.display())]
     Malformed {
-        /// The file.
+        /// The path of the malformed file.
         path: PathBuf,
-        /// The cause; never contains key material.
+        /// What is wrong with the file. The text never contains key material.
         why: String,
     },
-    /// Another run works on the same state.
+    /// Another run of `althing` holds the lock on the state directory.
     #[error("{} is in use by another run of althing (process {holder}); wait for it to end", path.display())]
     Locked {
-        /// The lock file.
+        /// The path of the state directory's lock file.
         path: PathBuf,
-        /// The pid found in it.
+        /// The process id of the lock's holder, as read from the lock file.
         holder: String,
     },
-    /// The state directory is of another format version.
+    /// The state directory has a format version that this program cannot read.
     #[error("{} has state format {found}; this version reads {accepted}. Use the version of althing that wrote it", path.display())]
     Format {
-        /// The state directory.
+        /// The path of the state directory.
         path: PathBuf,
         found: String,
         accepted: u32,
     },
-    /// A key that a step needs is not there. It is never made anew (spec/safety.md 1).
+    /// A required private key is missing. It is never generated again (spec/safety.md 1).
     #[error("the key of {identity} in {namespace} is missing at {}; restore it from a copy", path.display())]
     KeyMissing {
         identity: Identity,
         namespace: Namespace,
-        /// Where it should be.
+        /// The path at which the key file was expected.
         path: PathBuf,
     },
-    /// A genesis is recorded already, with other bytes.
+    /// A different genesis is already recorded for the group.
     #[error("{} records another genesis; a recorded genesis never changes. Name the group differently or restore the manifest", path.display())]
     GenesisRecorded {
-        /// The record.
+        /// The path of the recorded genesis document.
         path: PathBuf,
     },
-    /// A certificate or request could not be made.
+    /// A key, certificate, signing request or signature could not be created or imported.
     #[error("{what}: {why}")]
     Certificate {
-        /// The item being created.
+        /// A description of the failed operation, or of the Secret being imported.
         what: String,
-        /// Why not.
+        /// The cause of the failure.
         why: String,
     },
-    /// A port is taken.
+    /// A port that a node needs is in use by another process.
     #[error(
         "{node}: the {purpose} port {port} is taken by {holder}; stop that process, or give the node another port (spec.{purpose}.port of its manifest, or --port-offset for a new state directory)"
     )]
     PortTaken {
-        /// The node that wants it.
+        /// The node that needs the port.
         node: NodeName,
-        /// `p2p`, `rpc` or `metrics`.
+        /// What the port is for: `p2p`, `rpc` or `metrics`.
         purpose: &'static str,
         port: u16,
-        /// A description of the port's current user.
+        /// A description of the process that uses the port.
         holder: String,
     },
-    /// No ports are left.
+    /// No free set of ports is left for a new node.
     #[error(
         "{namespace}/{node}: no ports are left: a node takes one above each of {first}; remove nodes or choose a lower --port-offset"
     )]
     NoPortsLeft {
         namespace: Namespace,
         node: NodeName,
-        /// The first ports of this machine.
+        /// The base ports from which the nodes' ports are counted up, formatted for the message.
         first: String,
     },
-    /// No port is that high.
+    /// The port offset would move a port beyond 65535.
     #[error("--port-offset {found} moves ports beyond 65535; accepted is 0 to 35235")]
     PortOffset {
-        /// The offset asked for.
+        /// The requested value of `--port-offset`.
         found: u16,
     },
-    /// Two nodes want the same port.
+    /// The same port is assigned to two nodes.
     #[error("{first} and {second} both ask for port {port}; give one of them another in its manifest")]
     PortTwice {
-        /// A node.
+        /// The first node with the port, as `namespace/name`.
         first: String,
-        /// Another node.
+        /// The second node with the port, as `namespace/name`.
         second: String,
         port: u16,
     },
-    /// The node's binary cannot be started.
+    /// The executable of a node or a bridge agent cannot be read or started.
     #[error("start {}: {source}; build it or name it with --node-binary", path.display())]
     Binary {
-        /// The binary.
+        /// The path of the executable.
         path: PathBuf,
-        /// The system's answer.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// The process ended right after its start.
+    /// A node's process exited right after it was started.
     #[error("{node} ended right after its start ({status}); the end of {}:\n{last_lines}", log.display())]
     EndedAtOnce {
         node: NodeName,
-        /// Its exit status.
+        /// The process's exit status, formatted for the message.
         status: String,
-        /// Where its output is.
+        /// The file with the process's output.
         log: PathBuf,
-        /// The last lines of it.
+        /// The last lines of the process's output.
         last_lines: String,
     },
-    /// A process does not end.
+    /// A node's process did not exit, even after SIGKILL.
     #[error("{node} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
     WillNotEnd { node: NodeName, pid: u32 },
-    /// The same of a bridge's agent.
+    /// A bridge agent's process did not exit, even after SIGKILL.
     #[error("the agent {agent} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
     AgentWillNotEnd { agent: AgentName, pid: u32 },
 }

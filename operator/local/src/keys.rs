@@ -1,4 +1,4 @@
-//! Keys, made from the system's randomness.
+//! Generates private keys from the operating system's randomness, and derives public keys from key files.
 
 use zeroize::Zeroizing;
 
@@ -7,7 +7,8 @@ use althing_operator::edge::entropy;
 use althing_operator::pki::{KeyError, PrivateKey};
 use althing_operator::plan::{KeyKind, KeyPurpose, PublicKey};
 
-/// [`entropy::with_entropy`] for `what`.
+/// Calls `make` with a source of secure random bytes ([`entropy::with_entropy`]). `what` describes the operation in the
+/// error if that source fails.
 pub(super) fn with_entropy<T>(what: &str, make: impl FnOnce(&mut dyn FnMut(&mut [u8])) -> T) -> Result<T, LocalError> {
     entropy::with_entropy(make).map_err(|error| LocalError::Certificate {
         what: what.to_owned(),
@@ -15,7 +16,7 @@ pub(super) fn with_entropy<T>(what: &str, make: impl FnOnce(&mut dyn FnMut(&mut 
     })
 }
 
-/// A new private key in PEM.
+/// Generates a private key and returns it in PEM. `what` describes the operation in an error.
 pub(super) fn make(what: &str, kind: KeyKind) -> Result<Zeroizing<String>, LocalError> {
     let key = with_entropy(what, |entropy| PrivateKey::generate(kind, entropy))?;
     let key = key.map_err(|error| LocalError::Certificate {
@@ -25,7 +26,7 @@ pub(super) fn make(what: &str, kind: KeyKind) -> Result<Zeroizing<String>, Local
     Ok(key.to_pem())
 }
 
-/// The public half of a key file; the error never holds any of it.
+/// Derives the public key from the contents of a private key file. The error never contains key material.
 pub(super) fn public_key(purpose: KeyPurpose, bytes: &[u8]) -> Result<PublicKey, KeyError> {
     PrivateKey::read(purpose, bytes, None).map(|key| key.public())
 }

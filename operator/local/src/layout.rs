@@ -1,186 +1,187 @@
-//! Where everything is.
+//! The layout of the state directory, in which `althing up` keeps all keys, records and node folders.
 //!
 //! ```text
 //! <state>/
-//!   lock                          held by the one run that works here; the pid is in it
+//!   lock                          locked by the running command; contains its pid
 //!   format                        the version of this layout
-//!   placement.json                which node has which ports
-//!   clock.json                    the clocks at the last run
+//!   placement.json                the ports assigned to each node
+//!   clock.json                    the wall clock and uptime at the last run
 //!   <namespace>/
 //!     identities/<kind>/<owner>/  key.pem (0600, made once), certificate.pem, request.pem,
 //!                                 attestations.json
 //!     genesis/<group>.json        canonical documents, written once
-//!     unstarted/<group>           empty; from the recording of a genesis here until a node is started with it
+//!     unstarted/<group>           an empty marker, removed when a node first runs the group
 //!     nodes/<node>/               config.ini nodes.json conf/{ca.crt,node.crt,node.key,node.nodeid,channel.*,group.N.*} data/ log/
 //!                                 store/{uri,ca.crt,client.pem} (0600)
-//!     processes/<node>.json       what was started: plan, pid, start time, boot
+//!     processes/<node>.json       the settings, pid, start time and boot id of the process
 //!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/, and links <node>.token
-//!     accepted.json               the specs that worked last
+//!     accepted.json               the last accepted spec of each object
 //!     bundles.json                the newest gossiped bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
 //!     statuses.json               the statuses written last
 //! ```
 //!
-//! Folders are 0700. Names are checked names ([`althing_operator::name`]), so no path leaves its folder.
+//! Folders have mode 0700. All names are validated ([`althing_operator::name`]), so no path can escape its folder.
 
 use std::path::{Path, PathBuf};
 
 use althing_operator::name::{AgentName, GroupName, Namespace, NodeName};
 use althing_operator::plan::{FileRef, Identity};
 
-/// The version of the layout.
+/// The format version of the state directory. A directory with another version is refused.
 pub(super) const FORMAT: u32 = 1;
 
-/// The paths below a state directory.
+/// Computes the paths of the files and folders in a state directory, without accessing the disk.
 #[derive(Clone, Debug)]
 pub struct Layout {
     root: PathBuf,
 }
 
 impl Layout {
-    /// The layout below a directory.
+    /// Creates the layout of the state directory at `root`.
     pub fn new(root: impl Into<PathBuf>) -> Self {
         Self { root: root.into() }
     }
 
-    /// The state directory.
+    /// Returns the path of the state directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// The lock file.
+    /// Returns the path of the lock file, which keeps two runs from changing the state directory at once.
     pub fn lock(&self) -> PathBuf {
         self.root.join("lock")
     }
 
-    /// The file with the version of the layout.
+    /// Returns the path of the file with the state directory's format version.
     pub fn format(&self) -> PathBuf {
         self.root.join("format")
     }
 
-    /// Which node has which ports.
+    /// Returns the path of the file that records the ports assigned to each node.
     pub fn placement(&self) -> PathBuf {
         self.root.join("placement.json")
     }
 
-    /// The clocks at the last run.
+    /// Returns the path of the file with the last trusted clock reading, which is used to detect clock jumps.
     pub fn clock(&self) -> PathBuf {
         self.root.join("clock.json")
     }
 
-    /// The folder of a namespace.
+    /// Returns the folder with all state of a namespace.
     pub fn namespace(&self, namespace: &Namespace) -> PathBuf {
         self.root.join(namespace.as_str())
     }
 
-    /// The folder of all identities.
+    /// Returns the folder with all keys and certificates of a namespace.
     pub fn identities(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("identities")
     }
 
-    /// The folder of an identity.
+    /// Returns the folder with one identity's key and certificate.
     pub fn identity(&self, namespace: &Namespace, identity: &Identity) -> PathBuf {
         self.identities(namespace)
             .join(identity.kind().as_str())
             .join(identity.owner())
     }
 
-    /// The private key of an identity.
+    /// Returns the path of an identity's private key file.
     pub fn key(&self, namespace: &Namespace, identity: &Identity) -> PathBuf {
         self.identity(namespace, identity).join("key.pem")
     }
 
-    /// The certificate of an identity.
+    /// Returns the path of an identity's certificate file.
     pub fn certificate(&self, namespace: &Namespace, identity: &Identity) -> PathBuf {
         self.identity(namespace, identity).join("certificate.pem")
     }
 
-    /// The record of what an agency's key signed for others.
+    /// Returns the path of the file with an identity's attestations, its signatures over data for other agencies.
     pub fn attestations(&self, namespace: &Namespace, identity: &Identity) -> PathBuf {
         self.identity(namespace, identity).join("attestations.json")
     }
 
-    /// The certificate signing request of an identity.
+    /// Returns the path of an identity's certificate signing request.
     pub fn request(&self, namespace: &Namespace, identity: &Identity) -> PathBuf {
         self.identity(namespace, identity).join("request.pem")
     }
 
-    /// The folder of recorded genesis documents.
+    /// Returns the folder with a namespace's recorded genesis documents.
     pub fn all_genesis(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("genesis")
     }
 
-    /// A recorded genesis document.
+    /// Returns the path of a group's recorded genesis document.
     pub fn genesis(&self, namespace: &Namespace, group: &GroupName) -> PathBuf {
         self.all_genesis(namespace).join(format!("{group}.json"))
     }
 
-    /// Says that no node has run the group yet. It is outside `genesis`, so that no early copy of that folder brings it back.
+    /// Returns the path of a marker file that exists until a node first runs the group. It is outside the `genesis`
+    /// folder, so that restoring an early copy of that folder does not bring it back.
     pub fn unstarted(&self, namespace: &Namespace, group: &GroupName) -> PathBuf {
         self.namespace(namespace).join("unstarted").join(group.as_str())
     }
 
-    /// The folder of all nodes.
+    /// Returns the folder that contains the folders of a namespace's nodes.
     pub fn nodes(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("nodes")
     }
 
-    /// The folder a node runs in.
+    /// Returns a node's working directory, which contains its `config.ini`.
     pub fn node(&self, namespace: &Namespace, node: &NodeName) -> PathBuf {
         self.nodes(namespace).join(node.as_str())
     }
 
-    /// The data folder of a node.
+    /// Returns the folder with a node's ledgers.
     pub fn data(&self, namespace: &Namespace, node: &NodeName) -> PathBuf {
         self.node(namespace, node).join("data")
     }
 
-    /// The file that captures a node's standard output and error.
+    /// Returns the path of the file that captures a node's standard output and error.
     pub fn output(&self, namespace: &Namespace, node: &NodeName) -> PathBuf {
         self.node(namespace, node).join("log").join("output.log")
     }
 
-    /// A file of a node.
+    /// Returns the path of a file in a node's folder.
     pub fn file(&self, namespace: &Namespace, at: &FileRef) -> PathBuf {
         self.node(namespace, &at.node).join(&at.path)
     }
 
-    /// The folder of all agents of bridges.
+    /// Returns the folder that contains the folders of a namespace's bridge agents.
     pub fn agents(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("agents")
     }
 
-    /// The folder that an agent runs in.
+    /// Returns a bridge agent's working directory.
     pub fn agent(&self, namespace: &Namespace, agent: &AgentName) -> PathBuf {
         self.agents(namespace).join(agent.as_str())
     }
 
-    /// The folder of process records.
+    /// Returns the folder with the process records (pid files) of a namespace's nodes.
     pub fn processes(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("processes")
     }
 
-    /// The record of a process.
+    /// Returns the path of a node's process record, which has its pid and the settings that it was started with.
     pub fn process(&self, namespace: &Namespace, node: &NodeName) -> PathBuf {
         self.processes(namespace).join(format!("{node}.json"))
     }
 
-    /// The specs that worked last.
+    /// Returns the path of the file with each object's last accepted spec.
     pub fn accepted(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("accepted.json")
     }
 
-    /// The records of gossiped bundles.
+    /// Returns the path of the file with each agency's newest gossiped bundle.
     pub fn bundles(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("bundles.json")
     }
 
-    /// The file with the path of the manifests that `althing up` was given last.
+    /// Returns the path of the file that records where `althing up` last read the namespace's manifests.
     pub fn source(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("source")
     }
 
-    /// The statuses written last.
+    /// Returns the path of the file with the objects' most recent statuses.
     pub fn statuses(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("statuses.json")
     }

@@ -1,4 +1,5 @@
-//! The local edge: a plan becomes folders and supervised processes on this machine.
+//! Runs the operator's plans on one machine, as folders and background processes. This is the *local edge*, the I/O
+//! layer behind `althing up`.
 //!
 //! ```text
 //! NamespacePlan ──apply──▶ <state>/<namespace>/{identities,genesis,nodes,processes}   (layout.rs)
@@ -6,10 +7,24 @@
 //! Observed ◀──observe──────────┘
 //! ```
 //!
-//! One run at a time holds the state directory ([`LocalEdge`]); looking at it needs no lock ([`LocalView`]).
+//! [`LocalEdge`] locks the state directory and changes it. [`LocalView`] reads it without a lock.
 //!
-//! Invariants: a key is made once and never overwritten; a file is there completely or not at all; only processes this edge
-//! started are ever signalled, known by pid, start time and boot.
+//! # Invariants
+//!
+//! - A key is generated once and never overwritten. The only exception is a registrar's key that the user supplies.
+//! - A file exists completely or not at all.
+//! - Only processes that this edge started are signalled. They are identified by pid, start time and boot id.
+//!
+//! # Modules
+//!
+//! - `layout` defines the paths in the state directory, `lock` guards it, and `durable` writes its files atomically.
+//! - `observe` reads the state for planning, and `view` reads it for other commands.
+//! - `place` and `ports` assign addresses and ports to nodes.
+//! - `apply` executes a plan's steps, using `keys` and `certificates`.
+//! - `brought` imports private keys from Secrets, and `given` writes other Secrets as files.
+//! - `supervise` starts and stops nodes, and `agents` does so for bridge agents. They build on `process` (operating
+//!   system calls), `record` (pid files) and `program` (digests of executables).
+//! - `clock` detects jumps of the wall clock, and `error` has the error type.
 
 mod agents;
 mod apply;
@@ -59,9 +74,9 @@ use supervise::{Children, Supervisor};
 
 /// The file name of the node's binary.
 pub const NODE_BINARY: &str = "althing-node";
-/// How often that list is looked at.
+/// The interval between checks whether exited processes have been reaped.
 const REAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// Nodes of one machine meet on its loopback.
+/// The default address on which the nodes of one machine listen and connect to each other.
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// Describes the process listening on a loopback port; `None` if the port is free.
@@ -69,27 +84,28 @@ pub fn listener_on(port: u16) -> Option<String> {
     (!process::port::is_free(LOOPBACK, port)).then(|| process::port::holder(port))
 }
 
-/// How a state directory is worked on.
+/// The settings for running nodes on this machine: the state directory, the node's executable, ports and timeouts.
 #[derive(Clone, Debug)]
 pub struct LocalSettings {
-    /// The state directory; made when it is not there.
+    /// The path of the state directory, which is created if it does not exist.
     pub state: PathBuf,
-    /// The node's binary.
+    /// The path of the node's executable.
     pub node_binary: PathBuf,
-    /// Moves the first ports up, for a second consortium on one machine. Only of effect before the first node is placed.
+    /// The number added to all default ports, so that a second consortium can run on the same machine. It has no effect
+    /// once the first node has been assigned its ports.
     pub port_offset: u16,
-    /// How long one node runs a new program before a second gets it.
+    /// How long one node must run a new executable before a second node is upgraded to it.
     pub canary_period: SignedDuration,
-    /// How long a start is watched for an early end.
+    /// How long to wait for a started process to listen or exit. Reaching the timeout is not an error.
     pub start_timeout: Duration,
-    /// How long a node may take to end before it is killed.
+    /// How long a process may take to exit after SIGTERM before it is killed.
     pub stop_timeout: Duration,
-    /// How long process 1 may take to remove ended nodes from the system's list of processes.
+    /// How long to wait for the init process to reap stopped nodes.
     pub reap_timeout: Duration,
 }
 
 impl LocalSettings {
-    /// The usual settings.
+    /// Creates settings with the default timeouts and no port offset.
     pub fn new(state: impl Into<PathBuf>, node_binary: impl Into<PathBuf>) -> Self {
         Self {
             state: state.into(),
@@ -103,48 +119,54 @@ impl LocalSettings {
     }
 }
 
-/// The result of [`LocalEdge::stop_all`].
+/// The nodes and bridge agents that [`LocalEdge::stop_all`] has stopped.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StopReport {
     pub nodes: Vec<(Namespace, NodeName)>,
-    /// The number of agents that ran.
+    /// The number of running bridge agents that were stopped.
     pub agents: usize,
-    /// Ended processes that process 1 still had not removed from the list of processes after a while: zombies, which hold
-    /// neither memory nor ports.
+    /// The pids of exited processes that the init process had not reaped by the timeout. These zombies hold neither
+    /// memory nor ports.
     pub unreaped: Vec<u32>,
 }
 
-/// The reports of a namespace's running nodes.
+/// The data that was fetched over RPC from a namespace's running nodes, as input for the next plan.
 #[derive(Clone, Debug, Default)]
 pub struct LocalReports {
-    /// The state of each group's chain.
+    /// The on-chain governance state of each group.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The status of each running node.
     pub nodes: BTreeMap<NodeName, NodeStatus>,
-    /// The bundles that they hold beyond the stored ones.
+    /// The gossiped bundles that the nodes hold and that are not yet stored in the state directory.
     pub received: althing_operator::bundle_gossip::Received,
 }
 
-/// The local edge. It holds the lock of its state directory.
+/// Applies the operator's plans on this machine, by writing a state directory and managing processes. It holds the
+/// directory's lock until it is dropped.
 #[derive(Debug)]
 pub struct LocalEdge {
     supervisor: Supervisor,
     first: Ports,
     canary_period: SignedDuration,
-    /// Read once, when the first node is placed.
+    /// The identifier of the node's executable, derived from its digest. It is computed once, when first needed.
     program: Option<String>,
-    /// Likewise, for the first agent.
+    /// The SHA-256 digest of the bridge agent's executable. It is computed once, when first needed.
     agent_program: Option<String>,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
-    /// Found by `place`, which alone is given the manifests, for the observation that follows it.
+    /// The problems with Secrets that manifests name. `place` finds them and keeps them here for `observe`, which has
+    /// no access to the manifests.
     secret_faults: SecretFaults,
     _lock: lock::Lock,
 }
 
 impl LocalEdge {
-    /// Takes the state directory, and clears what an interrupted run left half done.
+    /// Locks the state directory, creating it if needed, and removes the temporary files of an interrupted run.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the directory is locked, inaccessible or of another format version, or if the port offset is too large.
     pub fn open(settings: LocalSettings) -> Result<Self, LocalError> {
         let layout = Layout::new(settings.state);
         let lock = lock::Lock::take(&layout)?;
@@ -173,12 +195,12 @@ impl LocalEdge {
         })
     }
 
-    /// Where everything is.
+    /// Returns the paths within the state directory.
     pub const fn layout(&self) -> &Layout {
         &self.supervisor.layout
     }
 
-    /// How long one node runs a new program before a second gets it.
+    /// Returns how long one node must run a new executable before a second node is upgraded to it.
     pub const fn canary_period(&self) -> SignedDuration {
         self.canary_period
     }
@@ -188,20 +210,26 @@ impl LocalEdge {
         self.reports.insert(namespace.clone(), reports);
     }
 
-    /// How far the clock has jumped since [`Self::trust_clock`]; negative is back.
+    /// Returns how far the wall clock has jumped since the last call of [`Self::trust_clock`], or `None` if no jump is
+    /// detected. A negative value is a jump backwards. Fails if the stored reading is unreadable.
     pub fn clock_jump(&self, now: Timestamp) -> Result<Option<SignedDuration>, LocalError> {
         let trusted: Option<clock::ClockSnapshot> = durable::read_json(&self.layout().clock())?;
         Ok(trusted.and_then(|trusted| clock::ClockSnapshot::take(now)?.jump_since(&trusted)))
     }
 
-    /// Records the clock as right.
+    /// Records `now` as the correct time, against which later clock jumps are detected. Fails if the file cannot be
+    /// written.
     pub fn trust_clock(&self, now: Timestamp) -> Result<(), LocalError> {
         let write = |reading| durable::write_json(&self.layout().clock(), &reading, Mode::Public);
         clock::ClockSnapshot::take(now).map_or(Ok(()), write)
     }
 
-    /// Stops the agents, then every node of the state directory, all at the same time; keys, files and data stay. Returns when the system
-    /// lists none of their processes any more.
+    /// Stops all bridge agents, and then all nodes in parallel. Keys, files and data are kept. Waits until the
+    /// processes are reaped, or until the reap timeout.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the process records are inaccessible, or if a process survives SIGKILL.
     pub fn stop_all(&mut self) -> Result<StopReport, LocalError> {
         let view = LocalView::new(self.layout().root());
         let nodes: Vec<_> = view
@@ -220,7 +248,7 @@ impl LocalEdge {
                 .iter()
                 .map(|(namespace, node)| scope.spawn(move || supervisor.stop(namespace, node)))
                 .collect();
-            // A thread that panicked is reported by the scope itself.
+            // The result of a thread that panicked is skipped.
             stops
                 .into_iter()
                 .filter_map(|stop| stop.join().ok())

@@ -1,4 +1,4 @@
-//! One run at a time on one state directory.
+//! A file lock that lets only one process at a time change a state directory.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek, Write};
@@ -10,14 +10,15 @@ use super::LocalError;
 use super::durable::{self, Mode};
 use super::layout::{FORMAT, Layout};
 
-/// The lock of a state directory; dropped, it is free again, also when the process dies.
+/// An exclusive lock on a state directory. It is released when dropped, or when the process dies.
 #[derive(Debug)]
 pub(super) struct Lock {
     _file: File,
 }
 
 impl Lock {
-    /// Takes the lock, making the state directory if need be, and checks its format.
+    /// Locks the state directory, creating it if needed, and checks its format version. Fails at once if another
+    /// process holds the lock.
     pub(super) fn take(layout: &Layout) -> Result<Self, LocalError> {
         durable::make_folder(layout.root())?;
         let path = layout.lock();

@@ -1,4 +1,5 @@
-//! Reading a namespace's folder: public facts only.
+//! Reads a namespace's folder and the state of its processes as input for planning. Private keys appear in the result
+//! only as their public keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -18,7 +19,8 @@ use althing_operator::plan::{
 };
 use althing_operator::status::{ObjectRef, ObjectStatus};
 
-/// Everything a plan of the namespace depends on.
+/// Reads a namespace's keys, records, files and process states from the state directory. The caller adds the nodes' RPC
+/// reports.
 pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
     let layout = &supervisor.layout;
     let mut processes = BTreeMap::new();
@@ -35,7 +37,8 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
     let genesis = genesis(layout, namespace)?;
     let statuses: Vec<ObjectStatus> = durable::read_json(&layout.statuses(namespace))?.unwrap_or_default();
     let mut identities = identities(layout, namespace)?;
-    // Here statuses are as private as keys, so they may say what was trusted.
+    // On one machine, statuses are protected as well as keys are, so they may supply the previously trusted
+    // certificates.
     for status in statuses.iter().filter(|status| !status.facts.trusted.is_empty()) {
         if let ObjectRef::Consortium(name) = &status.object
             && let Some(chain) = identities.get_mut(&Identity::first_chain_ca(name.clone()))
@@ -67,7 +70,8 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
     })
 }
 
-/// The file is a list of pairs, because JSON's keys are texts.
+/// Reads the last accepted spec of each object. The file stores a list of pairs, because JSON allows only strings as
+/// keys.
 pub(super) fn accepted(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
     let pairs: Option<Vec<(ObjectRef, String)>> = durable::read_json(&layout.accepted(namespace))?;
     Ok(pairs.into_iter().flatten().collect())
@@ -77,7 +81,8 @@ pub(super) fn bundles(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap
     Ok(durable::read_json(&layout.bundles(namespace))?.unwrap_or_default())
 }
 
-/// The identity a folder is of; none when its name is no name.
+/// Returns the identity that the folder `identities/<kind>/<owner>` belongs to, or `None` if `owner` is not a valid
+/// name.
 fn identity_of(kind: IdentityKind, owner: &str) -> Option<Identity> {
     let agency = || AgencyName::new(owner).ok();
     match kind {
@@ -174,10 +179,10 @@ fn orphaned_ledgers(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<(
     Ok(found)
 }
 
-/// The folders below a node's whose files a plan may name.
+/// The folders, relative to a node's folder, that can contain files managed by the plan.
 const FOLDERS: [&str; 3] = ["", "conf", "conf/origin_cert"];
 
-/// The files a plan may name.
+/// Reads the configuration, certificate and key files in all node folders, for comparison with the planned files.
 fn files(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<FileRef, ObservedFile>, LocalError> {
     let mut found = BTreeMap::new();
     for node in nodes(layout, namespace)? {
@@ -200,7 +205,7 @@ fn files(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<FileRef, Obs
     Ok(found)
 }
 
-/// Reads the checkpoint files. One that cannot be read counts as missing, so that the plan replaces it.
+/// Parses the nodes' checkpoint files. An unreadable one counts as missing, so that the plan replaces it.
 fn checkpoints(
     layout: &Layout,
     namespace: &Namespace,
@@ -217,7 +222,7 @@ fn checkpoints(
         .collect()
 }
 
-/// The keys that may be in a node's folder.
+/// The contents of a node's private key files, used to recognise their copies in the node's folder.
 struct OwnKeys(Vec<(Identity, Zeroizing<Vec<u8>>)>);
 
 impl OwnKeys {
@@ -231,7 +236,8 @@ impl OwnKeys {
         Ok(Self(keys))
     }
 
-    /// Classifies a file for the plan. An unreadable file is planned for rewriting, and that write reports the error.
+    /// Classifies a file as a copy of one of the node's keys, as text with a digest, or as neither. An unreadable file
+    /// is planned for rewriting, and that write reports the error.
     fn observe(&self, path: &Path) -> ObservedFile {
         let Ok(Some(bytes)) = durable::read(path).map(|bytes| bytes.map(Zeroizing::new)) else {
             return ObservedFile::Other;

@@ -1,4 +1,5 @@
-//! Where nodes listen: loopback unless `spec.p2p.listen` is given, the first ports of the machine, one step up per node.
+//! Assigns listen addresses and ports to the nodes on this machine. Nodes listen on loopback unless `spec.p2p.listen`
+//! is set, and each gets the base ports plus its own offset.
 
 use std::net::{IpAddr, Ipv6Addr};
 
@@ -13,7 +14,8 @@ use althing_operator::manifest::Manifests;
 use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::{Endpoint, Placement, Ports};
 
-/// The endpoints of a namespace's own nodes. New allocations are on disk before they are returned.
+/// Returns the addresses and ports of a namespace's local nodes, counting up from the base ports `first`. New
+/// assignments are written to disk before they are returned.
 pub(super) fn place(
     layout: &Layout,
     first: Ports,
@@ -32,7 +34,7 @@ pub(super) fn place(
     let own = ports.into_iter().filter(|((of, _), _)| of == namespace);
     let listen = |node: &NodeName| {
         let p2p = all.namespaces.get(namespace)?.nodes.get(node)?.spec.p2p.as_ref()?;
-        // Planning reports one that is no address.
+        // An invalid address is ignored here, because planning reports it.
         p2p.listen.as_ref()?.parse().ok()
     };
     Ok(own
@@ -40,7 +42,8 @@ pub(super) fn place(
         .collect())
 }
 
-/// Only the peers' port leaves loopback: it alone demands a certificate.
+/// Builds the endpoint of a node whose peer port listens on `listen`. The other ports stay on loopback, because RPC and
+/// metrics require no certificate.
 fn endpoint(listen: IpAddr, ports: Ports) -> Endpoint {
     let dialled = match listen {
         IpAddr::V4(address) if address.is_unspecified() => LOOPBACK,
@@ -54,7 +57,7 @@ fn endpoint(listen: IpAddr, ports: Ports) -> Endpoint {
     }
 }
 
-/// The own nodes of all namespaces, and the ports their manifests name.
+/// Collects the local nodes of all namespaces, with the ports that their manifests request.
 fn requests(all: &Manifests) -> PortRequests {
     let own = all.namespaces.values().flat_map(|manifests| {
         let nodes = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
@@ -71,6 +74,6 @@ fn request(node: &Node) -> PortRequest {
         spec.rpc.as_ref().and_then(|listener| listener.port),
         spec.metrics.as_ref().and_then(|listener| listener.port),
     ];
-    // The schema holds ports to 1 to 65535 already.
+    // The schema already restricts ports to the range 1 to 65535.
     PortRequest(ports.map(|port| port.and_then(|number| u16::try_from(number).ok())))
 }

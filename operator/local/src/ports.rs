@@ -1,4 +1,5 @@
-//! Which node has which ports: one above the other, and a place once taken stays.
+//! Allocates ports to the nodes on this machine. Each node gets a permanent offset, its *step*, which is added to the
+//! base port of each of its four listeners.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,30 +9,34 @@ use super::LocalError;
 use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::Ports;
 
-/// Nodes a machine may have: what fits between the first ports of two purposes.
+/// The maximum number of nodes in one state directory. It keeps the port ranges of different listeners from
+/// overlapping.
 const STEPS_MAX: u16 = 900;
 
-/// A node's place among the nodes of this machine: its ports are the first ones plus this step, except those its manifest
-/// names.
+/// The persistent assignment of ports to nodes. A node's ports are the base ports plus its offset (step), except those
+/// that its manifest sets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct PortAllocation {
-    /// The ports of step 0; none until the first node is placed.
+    /// The base ports, to which each node's offset is added. `None` before the first allocation.
     pub first: Option<Ports>,
-    /// The steps taken. A node that is gone keeps its step, because its folder stays as well.
+    /// Each node's offset from the base ports. A deleted node keeps its offset, because its folder is kept too.
     pub steps: BTreeMap<Namespace, BTreeMap<NodeName, u16>>,
 }
 
-/// The ports that a node's manifest requests: p2p, channel, rpc, metrics.
+/// The ports that a node's manifest requests, in the order p2p, channel, rpc, metrics. `None` leaves a port to be
+/// assigned.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct PortRequest(pub [Option<u16>; 4]);
 
-/// The nodes of all namespaces and what their manifests ask for.
+/// The requested ports of every local node in all namespaces.
 pub(super) type PortRequests = BTreeMap<(Namespace, NodeName), PortRequest>;
 
 impl PortAllocation {
-    /// Gives every new node the lowest step whose ports are unallocated. With an offset, ports that `is_in_use` are skipped too: the RPC
-    /// ports of one offset are the metrics ports of another.
+    /// Gives each new node the lowest offset from the base ports at which its ports are unallocated.
+    ///
+    /// With `--port-offset`, ports for which `is_in_use` is true are skipped too, because one state directory's RPC
+    /// ports can be another's metrics ports.
     pub(super) fn allocate(
         &mut self,
         requests: &PortRequests,
@@ -70,12 +75,12 @@ impl PortAllocation {
         self.steps.get(namespace)?.get(node).copied()
     }
 
-    /// The ports of a placed node.
+    /// Returns a node's ports, with those in `request` taking precedence. Returns `None` if the node has no allocation.
     pub(super) fn ports_of(&self, namespace: &Namespace, node: &NodeName, request: PortRequest) -> Option<Ports> {
         ports_at(self.first?, self.step_of(namespace, node)?, request)
     }
 
-    /// The ports of all nodes; two that want the same are refused.
+    /// Returns the ports of all allocated nodes in `requests`. Fails if a port is assigned twice.
     pub(super) fn all(&self, requests: &PortRequests) -> Result<BTreeMap<(Namespace, NodeName), Ports>, LocalError> {
         let mut ports = BTreeMap::new();
         let mut owners: BTreeMap<u16, String> = BTreeMap::new();
@@ -110,7 +115,7 @@ fn ports_at(first: Ports, step: u16, request: PortRequest) -> Option<Ports> {
     })
 }
 
-/// The first ports of a machine, moved up; none beyond the last port.
+/// Returns the default base ports plus `offset`, or `None` if one would exceed 65535.
 pub(super) fn first_ports(offset: u16) -> Option<Ports> {
     ports_at(Ports::FIRST, offset, PortRequest::default())
 }

@@ -1,4 +1,5 @@
-//! Identifies a program by its contents: a release that is unpacked again is no upgrade, and one that is put back is a revert.
+//! Identifies an executable by the digest of its contents. Unpacking the same release again is thus not an upgrade, and
+//! restoring the previous release is recognised as a rollback.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
@@ -8,10 +9,11 @@ use ring::digest::{Context, SHA256};
 
 use super::{LocalError, NODE_BINARY};
 
-/// Enough to tell programs apart, and short enough for a table.
+/// The number of hex digits of an executable's digest in its identifier: enough to tell builds apart, and short enough
+/// for a table.
 const DIGITS: usize = 12;
 
-/// `althing-node@` and the beginning of what `sha256sum` prints.
+/// Returns the identifier of a node executable: `althing-node@` followed by the first digits of its SHA-256 digest.
 pub(super) fn name(binary: &Path) -> Result<String, LocalError> {
     let digest = sha256(binary).map_err(|source| LocalError::Binary {
         path: binary.to_owned(),

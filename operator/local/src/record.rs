@@ -1,4 +1,5 @@
-//! The pid file of a node: what was started, and which process that became.
+//! Reads and writes process records. A record is a node's pid file, which also has the settings that the node was
+//! started with.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,17 +14,18 @@ use althing_operator::plan::{Process, Run};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ProcessRecord {
-    /// The process as planned.
+    /// The settings with which the node was started.
     pub process: Process,
-    /// Which process it became; none between the decision to start it and its start.
+    /// The node's operating system process, or `None` if the record was written before the process was spawned.
     pub id: Option<ProcessId>,
-    /// As it was at the start.
+    /// The node's start time and crash history, as of this start.
     #[serde(default)]
     pub run: Run,
 }
 
 impl ProcessRecord {
-    /// The history of a process that is found dead. A stop removes the record, so this end was not asked for.
+    /// Returns the crash history to report for a recorded process that is no longer running. A deliberate stop removes
+    /// the record, so this exit was unexpected.
     pub(super) fn ended(&self) -> Run {
         Run {
             ended: Some("its process was found dead".to_owned()),
@@ -45,7 +47,7 @@ pub(super) fn write(layout: &Layout, record: &ProcessRecord) -> Result<(), Local
     durable::write_json(&path, record, Mode::Private)
 }
 
-/// All records of a namespace, ascending by node.
+/// Reads the process records of all nodes in a namespace, sorted by file name.
 pub(super) fn all(layout: &Layout, namespace: &Namespace) -> Result<Vec<ProcessRecord>, LocalError> {
     let mut records = Vec::new();
     for name in durable::entries(&layout.processes(namespace))? {

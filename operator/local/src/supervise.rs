@@ -1,4 +1,5 @@
-//! Starting, finding and stopping the nodes of this machine.
+//! Starts, finds and stops the node processes on this machine. Nodes outlive the command that started them, so each is
+//! tracked by a record in the state directory.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -15,28 +16,29 @@ use super::record::{self, ProcessRecord};
 use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::{ObservedProcess, Process, ProcessState, Run};
 
-/// Lines of a node's output that an error repeats.
+/// The number of lines from the end of a node's output that an error message quotes.
 const LAST_LINES: usize = 10;
-/// How often a starting node is looked at.
+/// The interval between checks whether a starting process listens or has exited.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// How nodes run.
+/// Starts, observes and stops the node and bridge agent processes of one state directory.
 #[derive(Clone, Debug)]
 pub(super) struct Supervisor {
     pub layout: Layout,
     pub binary: PathBuf,
     pub listen: IpAddr,
-    /// How long a start is watched for an early end.
+    /// How long to wait for a started process to listen or exit. Reaching the timeout is not an error.
     pub start_timeout: Duration,
-    /// How long a node may take to end before it is killed.
+    /// How long a process may take to exit after SIGTERM before it is killed.
     pub stop_timeout: Duration,
 }
 
-/// The children of this run, so that the dead are waited for.
+/// The child processes that this run has started, kept so that those that exit can be reaped.
 pub(super) type Children = Vec<Child>;
 
 impl Supervisor {
-    /// The live process of a record, also when the run that started it died before it could record its id.
+    /// Finds the running process of a recorded node. Falls back on a search by working directory, in case `althing`
+    /// died before it could record the pid.
     fn live(&self, record: &ProcessRecord) -> Option<ProcessId> {
         let recorded = record.id.clone().filter(ProcessId::is_alive);
         let folder = self.layout.node(&record.process.namespace, &record.process.node);
@@ -58,7 +60,7 @@ impl Supervisor {
         }
     }
 
-    /// The pid of a recorded process that is alive.
+    /// Returns the pid of a recorded node, or `None` if it is not running.
     pub(super) fn pid(&self, record: &ProcessRecord) -> Option<u32> {
         self.live(record).map(|id| id.pid)
     }
@@ -95,8 +97,8 @@ impl Supervisor {
         self.watch(process, child, children)
     }
 
-    /// Records that the node runs as given now, because it took up new groups by itself. One that has ended since is left
-    /// to the next plan.
+    /// Updates the record of a running node that loads new groups without a restart. Does nothing if the node has
+    /// exited, which the next plan handles.
     pub(super) fn amend(&self, process: &Process) -> Result<(), LocalError> {
         let before = record::read(&self.layout, &process.namespace, &process.node)?;
         let Some((id, run)) = before.and_then(|found| Some((self.live(&found)?, found.run))) else {
@@ -158,7 +160,8 @@ impl Supervisor {
         }
     }
 
-    /// Stops a node and keeps everything else of it. Returns the process that was ended; that none runs is fine.
+    /// Stops a node and removes its process record, but keeps its keys, files and data. Returns the terminated process,
+    /// or `None` if the node was not running.
     pub(super) fn stop(&self, namespace: &Namespace, node: &NodeName) -> Result<Option<ProcessId>, LocalError> {
         let path = self.layout.process(namespace, node);
         let Some(record) = record::read(&self.layout, namespace, node)? else {

@@ -1,4 +1,5 @@
-//! A read-only view of this machine's state. Takes no lock.
+//! Read-only access to a state directory, for commands that inspect nodes or sign with their agencies' keys. It takes
+//! no lock, so it works while `althing up` runs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -14,27 +15,28 @@ use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{Identity, IdentityKind, Process};
 use althing_operator::status::ObjectStatus;
 
-/// A state directory, to look at.
+/// A read-only view of a state directory, which takes no lock. Its methods fail if a file that they need is unreadable
+/// or malformed.
 #[derive(Clone, Debug)]
 pub struct LocalView {
     supervisor: Supervisor,
 }
 
-/// A node that was started here.
+/// A node that was started from this state directory and has not been deliberately stopped. It may have crashed.
 #[derive(Clone, Debug)]
 pub struct LocalNode {
     /// The settings with which the process was started.
     pub process: Process,
-    /// Its pid while it is alive.
+    /// The node's process id, or `None` if it is not running.
     pub pid: Option<u32>,
-    /// The folder it runs in.
+    /// The node's working directory.
     pub folder: PathBuf,
     /// The file that captures standard output and error.
     pub output: PathBuf,
 }
 
 impl LocalView {
-    /// Looks at a state directory; that it does not exist is an empty one.
+    /// Creates a view of the state directory at `root`. A directory that does not exist appears empty.
     pub fn new(root: &Path) -> Self {
         let none = std::time::Duration::ZERO;
         let layout = Layout::new(root);
@@ -50,12 +52,12 @@ impl LocalView {
         }
     }
 
-    /// Where everything is.
+    /// Returns the paths within the state directory.
     pub const fn layout(&self) -> &Layout {
         &self.supervisor.layout
     }
 
-    /// The namespaces with anything in them.
+    /// Returns the namespaces that have a folder in the state directory.
     pub fn namespaces(&self) -> Result<Vec<Namespace>, LocalError> {
         let root = self.layout().root();
         let folders = durable::entries(root)?
@@ -65,7 +67,8 @@ impl LocalView {
         Ok(folders.filter_map(|name| Namespace::new(name).ok()).collect())
     }
 
-    /// All nodes that were started here and not stopped on purpose, ascending by namespace and name.
+    /// Returns the nodes of all namespaces that were started and not deliberately stopped, sorted by namespace and
+    /// name.
     pub fn nodes(&self) -> Result<Vec<LocalNode>, LocalError> {
         let mut nodes = Vec::new();
         for namespace in self.namespaces()? {
@@ -74,7 +77,7 @@ impl LocalView {
         Ok(nodes)
     }
 
-    /// Those of one namespace.
+    /// Returns the nodes of one namespace that were started and not deliberately stopped.
     pub fn processes(&self, namespace: &Namespace) -> Result<Vec<LocalNode>, LocalError> {
         let node = |found: record::ProcessRecord| LocalNode {
             pid: self.supervisor.pid(&found),
@@ -85,12 +88,12 @@ impl LocalView {
         Ok(record::all(self.layout(), namespace)?.into_iter().map(node).collect())
     }
 
-    /// The agents of a namespace that were started here and not stopped on purpose, ascending by name.
+    /// Returns the bridge agents of a namespace that were started and not deliberately stopped, sorted by name.
     pub fn agents(&self, namespace: &Namespace) -> Result<Vec<LocalAgent>, LocalError> {
         self.supervisor.agents(namespace)
     }
 
-    /// The agencies of a namespace that have a governance key here.
+    /// Returns the agencies of a namespace whose governance (voting) key is in the state directory.
     pub fn voters(&self, namespace: &Namespace) -> Result<Vec<AgencyName>, LocalError> {
         let folder = self
             .layout()
@@ -100,7 +103,7 @@ impl LocalView {
         Ok(names.filter_map(|name| AgencyName::new(name).ok()).collect())
     }
 
-    /// The recorded genesis of a group; none when there is none.
+    /// Returns a group's recorded genesis, or `None` if none is recorded.
     pub fn genesis(&self, namespace: &Namespace, group: &GroupName) -> Result<Option<GenesisDocument>, LocalError> {
         let path = self.layout().genesis(namespace, group);
         let read = |document: String| {
@@ -114,7 +117,8 @@ impl LocalView {
         durable::read_text(&path)?.map(read).transpose()
     }
 
-    /// The governance key of an agency, to sign what the agency does on a chain.
+    /// Reads the private key with which an agency signs votes and other governance transactions. Fails if it is missing
+    /// or malformed.
     pub fn governance_key(&self, namespace: &Namespace, agency: &AgencyName) -> Result<PrivateKey, LocalError> {
         let identity = Identity::Governance(agency.clone());
         let pem = apply::private_key(self.layout(), namespace, &identity)?;
@@ -124,12 +128,13 @@ impl LocalView {
         })
     }
 
-    /// The records of gossiped bundles ([`althing_operator::bundle_gossip::Record`]), as the last `up` left them.
+    /// Returns each agency's gossiped bundle as `althing up` last stored it: the JSON text of an
+    /// [`althing_operator::bundle_gossip::Record`].
     pub fn bundles(&self, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
         super::observe::bundles(self.layout(), namespace)
     }
 
-    /// The statuses written last in a namespace.
+    /// Returns the most recently written statuses of a namespace's objects.
     pub fn statuses(&self, namespace: &Namespace) -> Result<Vec<ObjectStatus>, LocalError> {
         Ok(durable::read_json(&self.layout().statuses(namespace))?.unwrap_or_default())
     }

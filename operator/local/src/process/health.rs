@@ -1,4 +1,5 @@
-//! Whether a running node says it is ready, over its metrics port.
+//! Small blocking probes of local processes: whether a node is ready, whether a port accepts connections, and an HTTP
+//! GET for a bridge agent's status.
 
 use std::io::{Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream};
@@ -6,10 +7,12 @@ use std::time::Duration;
 
 use althing_operator::plan::ProcessGroup;
 
-/// How long one answer may take: a node that is busy counts as running, not as ready.
+/// The timeout for each network operation of a probe. A node that is too busy to answer counts as running, but not as
+/// ready.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Whether `/readyz` answers 200 for these groups. Others that the node runs are not the plan's, and hold nothing up.
+/// Returns whether a node's `/readyz` answers 200 for the given groups. Other groups that the node runs are ignored,
+/// because the plan does not manage them.
 pub(crate) fn is_ready(address: IpAddr, port: u16, groups: &[ProcessGroup]) -> bool {
     let ids: Vec<String> = groups.iter().map(|group| group.id.to_string()).collect();
     probe(SocketAddr::new(address, port), &ids.join(",")).unwrap_or(false)
@@ -27,7 +30,8 @@ fn probe(address: SocketAddr, ids: &str) -> std::io::Result<bool> {
     Ok(status.starts_with(b"HTTP/1.") && status.ends_with(b" 200"))
 }
 
-/// The body of an answer of at most `bytes_max`. HTTP/1.0, so that it comes in no chunks.
+/// Sends an HTTP GET request and returns the body, reading at most `bytes_max` bytes of the response. Returns `None` on
+/// an error or a status other than 200. Uses HTTP/1.0 to avoid chunked encoding.
 pub(crate) fn get(address: SocketAddr, path: &str, bytes_max: usize) -> Option<String> {
     let mut stream = TcpStream::connect_timeout(&address, TIMEOUT).ok()?;
     stream.set_read_timeout(Some(4 * TIMEOUT)).ok()?;
@@ -40,7 +44,8 @@ pub(crate) fn get(address: SocketAddr, path: &str, bytes_max: usize) -> Option<S
     (head.split(' ').nth(1) == Some("200")).then(|| body.to_owned())
 }
 
-/// Whether anybody listens there. Asked by connecting: binding would take the port away from a node that is about to.
+/// Returns whether the port accepts connections. This connects instead of binding, because binding could take the port
+/// from a node that is about to listen.
 pub(crate) fn is_listening(address: IpAddr, port: u16) -> bool {
     TcpStream::connect_timeout(&SocketAddr::new(address, port), TIMEOUT).is_ok()
 }

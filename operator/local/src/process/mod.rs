@@ -1,4 +1,5 @@
-//! Node processes: started detached, known by pid and start time, asked by HTTP, stopped by their own id.
+//! Operating system primitives for background processes: starting them detached, identifying them by pid and start
+//! time, probing their ports, and stopping them.
 
 pub(super) mod health;
 pub(super) mod pid;

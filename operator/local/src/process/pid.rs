@@ -1,22 +1,23 @@
-//! Which process it is: a pid is recycled, a pid with its start time and the boot it belongs to is not.
+//! Identifies and finds processes through `/proc`. A pid can be reused, but the combination of pid, start time and boot
+//! id cannot.
 
 use std::fs;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-/// A process of this machine, for good.
+/// Uniquely identifies a process on this machine, even after its pid is reused or the machine reboots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ProcessId {
     pub pid: u32,
-    /// When it started, in clock ticks since the boot (proc(5), field 22 of `stat`).
+    /// The process's start time, in clock ticks since boot (proc(5), field 22 of `stat`).
     pub start_ticks: u64,
     pub boot: String,
 }
 
 impl ProcessId {
-    /// The process that has this pid now; none when there is none, or it is a zombie.
+    /// Identifies the process that currently has this pid. Returns `None` if there is none, or if it is a zombie.
     pub fn of(pid: u32) -> Option<Self> {
         let start_ticks = live_since(pid)?;
         let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")
@@ -26,24 +27,26 @@ impl ProcessId {
         Some(Self { pid, start_ticks, boot })
     }
 
-    /// Whether this very process is alive.
+    /// Returns whether the process is still running. Another process that reuses its pid does not count.
     pub fn is_alive(&self) -> bool {
         Self::of(self.pid).as_ref() == Some(self)
     }
 
-    /// Whether the system still lists it: an ended process is a zombie until its parent has taken note of it.
+    /// Returns whether the process is still in the process table. An exited process stays there as a zombie until its
+    /// parent reaps it.
     pub fn is_listed(&self) -> bool {
         stat(self.pid).is_some_and(|(_, start_ticks)| start_ticks == self.start_ticks)
     }
 }
 
-/// The start time of a live process.
+/// Returns a process's start time in clock ticks since boot, or `None` if it has exited.
 fn live_since(pid: u32) -> Option<u64> {
     let (state, start_ticks) = stat(pid)?;
     (!matches!(state, 'Z' | 'X' | 'x')).then_some(start_ticks)
 }
 
-/// State and start time. The name in `stat` may hold anything, so fields are counted from its last `)`.
+/// Reads a process's state letter and start time from `/proc/<pid>/stat`. The command name in that file may contain any
+/// character, so fields are counted from the last `)`.
 fn stat(pid: u32) -> Option<(char, u64)> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let mut fields = stat.rsplit_once(')')?.1.split_ascii_whitespace();
@@ -52,7 +55,7 @@ fn stat(pid: u32) -> Option<(char, u64)> {
     Some((state, fields.nth(18)?.parse().ok()?))
 }
 
-/// The pids of all processes.
+/// Returns the pids of all processes in `/proc`.
 pub(super) fn all() -> Vec<u32> {
     let Ok(listed) = fs::read_dir("/proc") else {
         return Vec::new();
@@ -63,7 +66,8 @@ pub(super) fn all() -> Vec<u32> {
         .collect()
 }
 
-/// A running node of this folder that no record names: a run that died between the start and its record left it.
+/// Finds a running process of `binary` whose working directory is `folder`. This recovers a process whose pid was never
+/// recorded, because `althing` died right after starting it.
 pub(crate) fn find_in(folder: &Path, binary: &Path) -> Option<ProcessId> {
     let folder = fs::canonicalize(folder).ok()?;
     let name = binary.file_name()?.to_str()?;

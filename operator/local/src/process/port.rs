@@ -6,7 +6,7 @@ use std::net::{IpAddr, TcpListener};
 
 use super::pid;
 
-/// Whether one could listen there now. Bound and released at once, so nothing is left behind.
+/// Returns whether a TCP port is free, by binding it and releasing it at once.
 pub(crate) fn is_free(address: IpAddr, port: u16) -> bool {
     TcpListener::bind((address, port)).is_ok()
 }
@@ -30,7 +30,7 @@ pub(crate) fn holder(port: u16) -> String {
     }
 }
 
-/// The listening sockets on a port, as links of `/proc/<pid>/fd` name them.
+/// Returns the sockets that listen on a port, in the form `socket:[inode]` that the links in `/proc/<pid>/fd` use.
 fn sockets_on(port: u16) -> BTreeSet<String> {
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| fs::read_to_string(table).unwrap_or_default());
     tables
@@ -40,7 +40,8 @@ fn sockets_on(port: u16) -> BTreeSet<String> {
         .collect()
 }
 
-/// proc_pid_net(5): `sl local_address rem_address st … inode`; state 0A is LISTEN.
+/// Parses a line of `/proc/net/tcp`, and returns `socket:[inode]` if the socket listens on `port`. The columns are `sl
+/// local_address rem_address st … inode`, and state 0A is LISTEN (proc_pid_net(5)).
 fn listening_socket(line: &str, port: u16) -> Option<String> {
     let fields: Vec<&str> = line.split_ascii_whitespace().collect();
     let local = fields.get(1)?.rsplit_once(':')?.1;

@@ -1,4 +1,4 @@
-//! Starting a node detached: its own session, no input, output into a file.
+//! Starts a program as a detached process: in its own session, without input, and with its output appended to a file.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{Read, Seek, SeekFrom};
@@ -8,12 +8,12 @@ use std::process::{Child, Command, Stdio};
 use super::pid::ProcessId;
 use crate::{LocalError, durable};
 
-/// Bytes of output kept before a start; what is older goes to one file beside it.
+/// The size in bytes above which a process's output file is rotated at its next start. One rotated file is kept.
 const OUTPUT_MAX: u64 = 8 * 1024 * 1024;
-/// Bytes of the end of the output that an error repeats.
+/// The maximum number of bytes from the end of a process's output that an error message quotes.
 const LAST_BYTES: u64 = 2048;
-/// util-linux; every Linux distribution has it. Where it is missing the node gets a process group of its own, which keeps
-/// the terminal's signals away as well.
+/// The path of util-linux's `setsid`, which starts a process in a new session. If it is missing, the process gets its
+/// own process group, which also shields it from the terminal's signals.
 const SETSID: &str = "/usr/bin/setsid";
 
 /// Starts `binary -c config.ini` in the node's folder.
@@ -21,7 +21,7 @@ pub(crate) fn start(binary: &Path, folder: &Path, output: &Path) -> Result<(Chil
     start_with(binary, &["-c", "config.ini"].map(str::to_owned), folder, output)
 }
 
-/// Starts any program in a folder.
+/// Starts `binary` as a detached process in `folder`, and appends its standard output and error to `output`.
 pub(crate) fn start_with(
     binary: &Path,
     arguments: &[String],
@@ -47,7 +47,7 @@ pub(crate) fn start_with(
         .stderr(errors)
         .spawn()
         .map_err(failed)?;
-    // A child that has ended already is a zombie until it is waited for, so its pid is not another's yet.
+    // A child that has already exited stays a zombie until it is waited for, so its pid cannot have been reused.
     let id = ProcessId::of(child.id()).unwrap_or_else(|| ProcessId {
         pid: child.id(),
         start_ticks: 0,
@@ -68,7 +68,7 @@ fn command(binary: &PathBuf) -> Command {
         command.process_group(0);
         command
     };
-    // Each node of a machine has ports of its own.
+    // An inherited port override must not apply, because each node on a machine has its own ports.
     command.env_remove(althing_types::config::PORTS_VARIABLE);
     command
 }
@@ -87,7 +87,8 @@ fn open_output(path: &Path) -> Result<File, LocalError> {
         .map_err(|e| LocalError::file("open", path, e))
 }
 
-/// The last lines of a log, for an error.
+/// Returns up to `count` lines from the end of a log file, for an error message. Returns an empty string if the file is
+/// unreadable.
 pub(crate) fn last_lines(path: &Path, count: usize) -> String {
     let read = || -> std::io::Result<String> {
         let mut file = File::open(path)?;

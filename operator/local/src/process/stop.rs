@@ -1,4 +1,5 @@
-//! Stopping a node by its own id: asked first, forced after a while.
+//! Stops a process with SIGTERM and then SIGKILL, without the risk of signalling another process that has reused its
+//! pid.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -7,12 +8,13 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
 use super::pid::ProcessId;
 
-/// How often a stopping process is looked at.
+/// The interval between checks whether a signalled process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// How long the kernel may take to end a killed process.
+/// How long to wait for a process to exit after SIGKILL.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Ends a process: SIGTERM, and SIGKILL when it has not ended within `timeout`. False when it would not even then.
+/// Stops a process with SIGTERM, followed by SIGKILL if it has not exited within `timeout`. Returns `false` if it
+/// survives both.
 pub(crate) fn stop(id: &ProcessId, timeout: Duration) -> bool {
     signal(id, Signal::TERM);
     if ends_within(id, timeout) {
@@ -22,15 +24,15 @@ pub(crate) fn stop(id: &ProcessId, timeout: Duration) -> bool {
     ends_within(id, KILL_TIMEOUT)
 }
 
-/// Signals this very process: the file descriptor is taken first and the identity compared after, so that no recycled pid is
-/// ever signalled.
+/// Sends a signal to the process if it is still running. A pidfd is opened before the process's identity is checked, so
+/// a reused pid is never signalled.
 fn signal(id: &ProcessId, signal: Signal) {
     let pid = i32::try_from(id.pid).ok().and_then(Pid::from_raw);
     let Some(Ok(handle)) = pid.map(|pid| pidfd_open(pid, PidfdFlags::empty())) else {
         return;
     };
     if id.is_alive() {
-        // It may have ended in between, which is what is wanted.
+        // The process may have exited in the meantime, which is the goal anyway.
         let _ = pidfd_send_signal(&handle, signal);
     }
 }
