@@ -17,15 +17,16 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 
 use crate::{ALLOW_DELETE_ANNOTATION, GROUP, KEEP_LABEL, VERSION};
 
-/// The controllers that clean up after a deleted namespace or owner. Both act as the last user where the
-/// controller manager runs without service accounts of their own.
+/// The user names of the Kubernetes controllers that clean up after a deleted namespace or owner. Both controllers use
+/// the third name if the controller manager runs without separate service accounts.
 const SYSTEM_USERS: [&str; 3] = [
     "system:serviceaccount:kube-system:namespace-controller",
     "system:serviceaccount:kube-system:generic-garbage-collector",
     "system:kube-controller-manager",
 ];
 
-/// A kind that is protected from deletion, and the message of the refusal.
+/// Describes an admission policy that protects one kind of object from deletion: which objects it covers, and the
+/// message of its refusal.
 struct DeletionGuard {
     /// The name of the policy and of its binding, without the suffix `.althing.dev`.
     name: &'static str,
@@ -37,7 +38,7 @@ struct DeletionGuard {
     is_labelled: bool,
     /// A CEL expression that is true if `oldObject` is still needed, for example because it belongs to a running group.
     is_live: &'static str,
-    /// The fallback for when `message_expression` cannot be evaluated.
+    /// The fixed refusal message, used if `message_expression` cannot be evaluated.
     message: &'static str,
     /// A CEL expression that builds the one-line message of the refusal.
     message_expression: &'static str,
@@ -228,7 +229,8 @@ pub(crate) fn base_spec(rule: NamedRuleWithOperations, objects: LabelSelector) -
 /// Builds the policy that refuses `operation` on the objects that `guard` protects. `annotated` names the CEL variable
 /// (`object` or `oldObject`) whose allow-delete annotation overrides the refusal.
 fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> ValidatingAdmissionPolicy {
-    // Anybody who may edit a manifest can give it an owner that is gone, so the garbage collector is not exempt there.
+    // Anyone who may edit a manifest can give it a non-existent owner, so the garbage collector is not exempt for
+    // Althing's kinds.
     let exempt = if guard.api_group == GROUP {
         1
     } else {

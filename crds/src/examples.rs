@@ -195,7 +195,7 @@ pub fn bridge() -> Bridge {
     Bridge::new("rlc", spec)
 }
 
-/// A self-signed P-256 certificate with a throw-away key that was never kept.
+/// A self-signed P-256 certificate for the example of an external Agency. Its private key was discarded.
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----\n\
 MIIBvjCCAWOgAwIBAgIUQBDd0c6AoMUHVv7K/7RZBvbtfp4wCgYIKoZIzj0EAwIw\n\
 NDERMA8GA1UEAwwIYWdlbmN5LWIxDjAMBgNVBAoMBXRyYWRlMQ8wDQYDVQQLDAZh\n\

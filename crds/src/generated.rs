@@ -69,7 +69,7 @@ fn yaml(value: &impl Serialize) -> String {
 }
 
 fn document(value: &impl Serialize) -> String {
-    // Through JSON: serializers of foreign types may emit `null` where the API server wants absence.
+    // Go through JSON to remove nulls, which third-party types may emit where the API server expects no field.
     let mut value = serde_json::to_value(value).unwrap_or_default();
     remove_nulls(&mut value);
     serde_yaml::to_string(&value).unwrap_or_else(|error| format!("# cannot be written: {error}\n"))

@@ -8,8 +8,10 @@ use kube_core::{CustomResourceExt, Resource};
 
 use crate::v1alpha1;
 
-/// Calls a macro with one row for each kind: its type, the type of its status, the type of its name, the field that holds a namespace's
-/// objects of it, and the user role that may write it. Statuses and lists have the order of the rows.
+/// Invokes the macro `$then` with a table of all manifest kinds, to generate code for each.
+///
+/// A row has the kind's type, its status type, its name type, the field that holds a namespace's objects of that kind,
+/// and the user role that may write it. Statuses and lists follow the order of the rows.
 #[macro_export]
 macro_rules! kinds {
     ($then:ident) => {
@@ -25,14 +27,14 @@ macro_rules! kinds {
 
 macro_rules! kind {
     ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
-        /// A kind of manifest.
+        /// A kind of manifest: Consortium, Agency, Group, Node or Bridge.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Kind {
             $($kind,)*
         }
 
         impl Kind {
-            /// Every kind.
+            /// All kinds of manifest, in the order in which lists show them.
             pub const ALL: &[Self] = &[$(Self::$kind,)*];
 
             /// Returns the name used in a manifest's `kind` field.

@@ -2,12 +2,12 @@
 //!
 //! ```text
 //! Consortium ◀── Agency ◀── Node
-//!      ▲                     ▲          a name; it never leaves its namespace
+//!      ▲                     ▲          An arrow is a reference by name, within one namespace.
 //!      └──────── Group ──────┘
 //!                  ▲
 //!                Bridge
 //!
-//! these types ──crdgen──▶ manifests/*.yaml (CustomResourceDefinitions, then admission policies), examples/*.yaml, docs/reference/manifests.md
+//! these types ──crdgen──▶ manifests/ (the CRDs), policies/, examples/, docs/reference/manifests.md
 //! ```
 //!
 //! - `v1alpha1` has the resource types. Their doc comments become the descriptions that `kubectl explain` shows.
@@ -38,17 +38,18 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 
 pub use kind::Kind;
 
-/// The API group.
+/// The Kubernetes API group of Althing's custom resources.
 pub const GROUP: &str = "althing.dev";
-/// The API version.
+/// The version of Althing's custom resources within their API group.
 pub const VERSION: &str = "v1alpha1";
-/// `apiVersion` of every manifest.
+/// The value of the `apiVersion` field in every manifest.
 pub const API_VERSION: &str = "althing.dev/v1alpha1";
 
-/// The longest object name, in bytes: 52 (a StatefulSet's name plus a revision hash must fit a 63-byte label) less the longest
-/// suffix a child has, `-certificate`.
+/// The maximum length of an object's name, in bytes. Generated names may have 52 bytes, because a StatefulSet's name
+/// plus a revision hash must fit a 63-byte label, and the longest suffix is `-certificate`.
 pub const NAME_BYTES_MAX: usize = 40;
-/// The largest chain id: `chainId · 32768 + groupId` stays below 2^53 for every group, as `althing_types` demands too.
+/// The largest allowed chain id. It keeps each group's default EVM chain id, `chainId · 32768 + groupId`, below 2^53,
+/// as `althing_types` also requires.
 pub const CHAIN_ID_MAX: u64 = (1 << 38) - 2;
 
 /// The label that is set to `true` on irreplaceable objects. The API server refuses to delete such an object unless it

@@ -1,4 +1,4 @@
-//! The reference page of all manifest fields: a table for each object in the schemas.
+//! Generates `docs/reference/manifests.md` from the CRD schemas, with a table of fields for each nested object.
 
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ The column *default* has the values that the API server fills in; a description 
 /// A table with at most this many fields is repeated for each path that has it, so that a reader finds it under the path they look for.
 const REPEATED_FIELDS_MAX: usize = 4;
 
-/// An object of a schema, with the heading of its table.
+/// A section of the reference page: the schema of one nested object, and the heading of its table.
 struct Section<'a> {
     title: String,
     schema: &'a Value,

@@ -1,4 +1,5 @@
-//! ClusterRoles for people. They are installed with the definitions, because a cluster may have many operators.
+//! Defines the ClusterRoles `althing-view`, `althing-edit` and `althing-governance` for users. They are installed with
+//! the CRDs, because a cluster may have many operators.
 
 use serde_json::{Value, json};
 
@@ -13,7 +14,8 @@ pub(crate) fn roles() -> [Value; 3] {
     [
         aggregated("view", &all, &READ),
         aggregated("edit", &edited, &WRITE),
-        // Writing a Group or a Bridge is voting in the agency's name, so this one is bound by hand.
+        // Writing a Group or a Bridge casts the agency's vote, so this role is not aggregated and must be bound
+        // explicitly.
         role("governance", &all, &[READ.as_slice(), &WRITE].concat()),
     ]
 }

@@ -1,4 +1,4 @@
-//! Agency: a member organisation.
+//! The Agency resource, which declares a member organisation of a consortium.
 
 use std::collections::BTreeMap;
 

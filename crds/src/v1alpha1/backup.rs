@@ -1,4 +1,4 @@
-//! The backups of a node's ledgers.
+//! The type of a Node's `spec.backup`, which configures the periodic backups of its ledgers.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! An account in a Group's genesis.
+//! The type of the entries in a Group's `spec.genesis.accounts`, the accounts and contracts that exist in block 0.
 
 use std::collections::BTreeMap;
 

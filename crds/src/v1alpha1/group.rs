@@ -13,8 +13,9 @@ use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
 use super::permissions::{AgreedPermission, GenesisPermissions, PermissionStatus};
 
-/// Accepts a genesis that is not recorded yet, is unchanged, or only gains its hash (absent optional fields must stay absent). A genesis
-/// that differs from the record may be reverted. A test checks that the rule lists every field.
+/// The CEL rule that makes `spec.genesis` immutable once it is recorded. Only its hash may be added, and absent
+/// optional fields must stay absent. A genesis that differs from the record may be reverted. A test checks that the
+/// rule lists every field.
 const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) \
     || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) \
     || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) \

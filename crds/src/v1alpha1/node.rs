@@ -1,4 +1,4 @@
-//! Node: one running ledger process with one identity.
+//! The Node resource, which declares one ledger node: a process with its own key and certificate.
 
 use std::collections::BTreeMap;
 

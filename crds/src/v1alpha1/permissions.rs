@@ -1,4 +1,4 @@
-//! The permissions of a Group.
+//! The types for a Group's read, send and deploy permissions, as they appear in its genesis, its votes and its status.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use k8s_openapi::jiff::{Error, Timestamp};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-/// `Timestamp::MAX` falls on the first of these days.
+/// The dates on which a valid time can exceed `Timestamp::MAX`, which falls on the first of them.
 const LAST_DAYS: [&str; 2] = ["9999-12-30", "9999-12-31"];
 
 /// Parses a date-time. Times at the end of the year 9999, which users write for "never", exceed `Timestamp` and are clamped to its
@@ -18,13 +18,13 @@ pub fn parse_timestamp(text: &str) -> Result<Timestamp, Error> {
     })
 }
 
-/// Deserializes a required field.
+/// Deserialises a required timestamp field with `parse_timestamp`.
 pub(super) fn required<'a, D: Deserializer<'a>>(from: D) -> Result<Time, D::Error> {
     let text = String::deserialize(from)?;
     parse_timestamp(&text).map(Time).map_err(D::Error::custom)
 }
 
-/// Deserializes an optional field.
+/// Deserialises an optional timestamp field with `parse_timestamp`.
 pub(super) fn optional<'a, D: Deserializer<'a>>(from: D) -> Result<Option<Time>, D::Error> {
     let text = Option::<String>::deserialize(from)?;
     let timestamp = text.map(|text| parse_timestamp(&text).map(Time));
