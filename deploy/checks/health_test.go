@@ -150,14 +150,14 @@ metadata: {generation: 1}
 status:
   conditions:
     - {type: Ready, status: "True"}
-    - {type: CrashLoop, status: "True", message: keeps ending}`, "Degraded", "keeps ending"},
+    - {type: CrashLoop, status: "True", message: keeps crashing}`, "Degraded", "keeps crashing"},
 		{"an upgrade has stopped", `
 metadata: {generation: 1}
 status:
   blockedBy: UpgradeStopped
   conditions:
     - {type: Ready, status: "True"}
-    - {type: RestartPending, status: "True", message: has ended on node-1}`, "Degraded", "node-1"},
+    - {type: RestartPending, status: "True", message: has crashed on node-1}`, "Degraded", "node-1"},
 		{"an image runs on a canary", `
 metadata: {generation: 1}
 status:

@@ -37,7 +37,7 @@ struct Arguments {
 enum Mode {
     /// Print the peer protocols, ledger formats and protocol versions that this program supports
     Supports,
-    /// Check the node's stores against the certified headers instead of running it; `althing store verify` starts this
+    /// Check the node's external databases against the certified headers instead of running it; `althing store verify` starts this
     VerifyStore(verify::Options),
     /// Make, list, check or restore the backups of the node's ledgers; `althing backup` and `althing restore` start this
     Backup(backup::Options),

@@ -82,7 +82,7 @@ impl Report<'_> {
                 Purpose::Deliver(id) => (
                     Cause::Undeliverable,
                     format!("the delivery of {id}"),
-                    "none if the reason passes by itself, as a daily limit does: the agents try again",
+                    "nothing, if the cause is temporary, such as a daily limit: the agents try again",
                 ),
                 Purpose::Publish(_) => (
                     Cause::TransactionsStuck,

@@ -48,7 +48,7 @@ spec:
       type: string
     - description: The phase of the migration to or from an external database
       jsonPath: .status.store.phase
-      name: Store
+      name: Database
       priority: 1
       type: string
     - description: Time since the last good backup of all its ledgers
@@ -645,7 +645,7 @@ spec:
                 x-kubernetes-validations:
                 - message: "spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"
                   rule: "!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)"
-                - message: "spec.storage.retention: a store keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks"
+                - message: "spec.storage.retention: an external database keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks"
                   rule: "!has(self.retention) || !has(self.connection)"
               suspend:
                 description: |-

@@ -107,7 +107,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not follow a recovery of group {{ $labels.group }}"
-          description: "The Group's spec.recovery is missing, outdated or invalid. If the group has gone on, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+          description: "The Group's spec.recovery is missing, outdated or invalid. If the group has continued, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - alert: AlthingGenesisDiffers
         expr: |
           max by (namespace, consortium, agency, node, group) (althing_genesis_differs) == 1
@@ -240,7 +240,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has missed two backups of group {{ $labels.group }}"
-          description: "Its target is away or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/operations/alerts.md#althingbackupoverdue"
+          description: "Its target is unreachable or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/operations/alerts.md#althingbackupoverdue"
       - alert: AlthingDataKeyFailing
         expr: max by (namespace, consortium, agency, node) (althing_encryption_key_failing) == 1
         for: 10m
@@ -258,23 +258,23 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} cannot use the store of group {{ $labels.group }}"
-          description: "The server is away or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/operations/alerts.md#althingstoreunavailable"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} cannot use the database of group {{ $labels.group }}"
+          description: "The server is unreachable or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/operations/alerts.md#althingstoreunavailable"
       - alert: AlthingStoreSlow
         expr: max by (namespace, consortium, agency, node, group) (avg_over_time(althing_store_state{state="slow"}[10m])) > 0.5
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The store of {{ $labels.namespace }}/{{ $labels.node }} is slow for group {{ $labels.group }}"
-          description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the line to it. See docs/operations/alerts.md#althingstoreslow"
+          summary: "The database of {{ $labels.namespace }}/{{ $labels.node }} is slow for group {{ $labels.group }}"
+          description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the network link to it. See docs/operations/alerts.md#althingstoreslow"
       - alert: AlthingStoreFenced
         expr: max by (namespace, consortium, agency, node, group) (althing_store_state{state="fenced"}) == 1
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: "Another process has claimed the store of {{ $labels.namespace }}/{{ $labels.node }}, group {{ $labels.group }}"
+          summary: "Another process has claimed the database of {{ $labels.namespace }}/{{ $labels.node }}, group {{ $labels.group }}"
           description: "This one neither votes nor commits, and is not replaced automatically. Find the other process that has the node's key, and end one of the two. See docs/operations/alerts.md#althingstorefenced"
       - alert: AlthingStoreCopyStalled
         expr: |
@@ -285,7 +285,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} makes no progress in copying group {{ $labels.group }}"
-          description: "A takeover or a move has not gained a percent in half an hour. Keep both its volume and its store. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` shows how far it is. See docs/operations/alerts.md#althingstorecopystalled"
+          description: "A takeover or a move has not gained a percent in half an hour. Keep both its volume and its database. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` shows how far it is. See docs/operations/alerts.md#althingstorecopystalled"
       - alert: AlthingSealersShareStore
         expr: |
           count by (consortium, group, server_id) (
@@ -419,7 +419,7 @@ groups:
           severity: warning
         annotations:
           summary: "An upgrade has stopped before {{ $labels.namespace }}/{{ $labels.node }}"
-          description: "The new image has ended on another node. `kubectl althing why -n {{ $labels.namespace }} {{ $labels.node }}` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"
+          description: "The new image has crashed on another node. `kubectl althing why -n {{ $labels.namespace }} {{ $labels.node }}` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"
       - alert: AlthingRestartBlocked
         expr: max by (namespace, node, rule) (althing_disruption_blocked) == 1
         for: 1h

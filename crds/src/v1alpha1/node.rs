@@ -61,7 +61,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
     printcolumn(name = "Image", type_ = "string", json_path = ".status.image", description = "The image that the node runs", priority = "1"),
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the node's certificate", priority = "1"),
-    printcolumn(name = "Store", type_ = "string", json_path = ".status.store.phase", description = "The phase of the migration to or from an external database", priority = "1"),
+    printcolumn(name = "Database", type_ = "string", json_path = ".status.store.phase", description = "The phase of the migration to or from an external database", priority = "1"),
     printcolumn(name = "Backup", type_ = "date", json_path = ".status.lastBackupTime", description = "Time since the last good backup of all its ledgers", priority = "1"),
     printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "The public key of the node", priority = "1"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),

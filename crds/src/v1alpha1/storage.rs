@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
     validation = Rule::new("!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)")
         .message("spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"),
     validation = Rule::new("!has(self.retention) || !has(self.connection)")
-        .message("spec.storage.retention: a store keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks")
+        .message("spec.storage.retention: an external database keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStorage {

@@ -28,7 +28,7 @@ tests:
               summary: "Group trade/group-1 stops if one more sealer fails"
               description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n trade` names them. See docs/operations/alerts.md#althingquorumatrisk"
 
-  - name: a group that stands still with work to do is stalled, one without work is not
+  - name: a group without new blocks that has work to do is stalled, one without work is not
     interval: 1m
     input_series:
       # Group 1 stops at block 30 with transactions waiting; group 2 is idle; group 3 works.
@@ -142,7 +142,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 does not follow a recovery of group 1"
-              description: "The Group's spec.recovery is missing, outdated or invalid. If the group has gone on, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+              description: "The Group's spec.recovery is missing, outdated or invalid. If the group has continued, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - eval_time: 15m
         alertname: AlthingSealerEquivocated
         exp_alerts:
@@ -486,4 +486,4 @@ tests:
           - exp_labels: {namespace: trade, node: node-2, severity: warning}
             exp_annotations:
               summary: "An upgrade has stopped before trade/node-2"
-              description: "The new image has ended on another node. `kubectl althing why -n trade node-2` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"
+              description: "The new image has crashed on another node. `kubectl althing why -n trade node-2` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"

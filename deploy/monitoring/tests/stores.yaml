@@ -19,8 +19,8 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
-              summary: "Node trade/node-0 cannot use the store of group 1"
-              description: "The server is away or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althingstoreunavailable"
+              summary: "Node trade/node-0 cannot use the database of group 1"
+              description: "The server is unreachable or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althingstoreunavailable"
       - eval_time: 12m
         alertname: AlthingStoreUnavailable
         exp_alerts: []
@@ -38,8 +38,8 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
-              summary: "The store of trade/node-0 is slow for group 1"
-              description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the line to it. See docs/operations/alerts.md#althingstoreslow"
+              summary: "The database of trade/node-0 is slow for group 1"
+              description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the network link to it. See docs/operations/alerts.md#althingstoreslow"
 
   - name: a pod that stays fenced is reported, and one that ends is not
     interval: 1m
@@ -54,10 +54,10 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
-              summary: "Another process has claimed the store of trade/node-0, group 1"
+              summary: "Another process has claimed the database of trade/node-0, group 1"
               description: "This one neither votes nor commits, and is not replaced automatically. Find the other process that has the node's key, and end one of the two. See docs/operations/alerts.md#althingstorefenced"
 
-  - name: a long copy is reported only when it stands still
+  - name: a long copy is reported only when it is stalled
     interval: 1m
     input_series:
       - series: althing_store_state{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1", state="movingIn"}
@@ -78,7 +78,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 makes no progress in copying group 1"
-              description: "A takeover or a move has not gained a percent in half an hour. Keep both its volume and its store. `kubectl althing why -n trade node/node-0` shows how far it is. See docs/operations/alerts.md#althingstorecopystalled"
+              description: "A takeover or a move has not gained a percent in half an hour. Keep both its volume and its database. `kubectl althing why -n trade node/node-0` shows how far it is. See docs/operations/alerts.md#althingstorecopystalled"
 
   - name: two of four sealers on one server are too many, and observers do not count
     interval: 1m
@@ -149,4 +149,4 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 has missed two backups of group 1"
-              description: "Its target is away or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n trade` says which. See docs/operations/alerts.md#althingbackupoverdue"
+              description: "Its target is unreachable or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n trade` says which. See docs/operations/alerts.md#althingbackupoverdue"

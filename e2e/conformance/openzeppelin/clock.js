@@ -5,7 +5,7 @@ const { renameSync, writeFileSync } = require('node:fs');
 /** A group takes the time from its leader's clock, so that clock is set: libfaketime reads it from a file. */
 function byFile(file) {
   return async (seconds) => {
-    // A date without a sign before it stands still, so a slow test sees the same times as a quick one.
+    // A date without a sign before it is frozen, so a slow test sees the same times as a quick one.
     writeFileSync(`${file}.next`, `${new Date(seconds * 1000).toISOString().slice(0, 19).replace('T', ' ')}\n`);
     renameSync(`${file}.next`, file);
   };

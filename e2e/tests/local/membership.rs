@@ -68,7 +68,7 @@ impl Scene {
     }
 
     async fn proofs_reach(&self, height: u64) {
-        until("blocks with proofs of life", CARRIED_OUT, || async {
+        until("blocks with liveness attestations", CARRIED_OUT, || async {
             self.rpc.height().await.is_ok_and(|found| found >= height)
         })
         .await

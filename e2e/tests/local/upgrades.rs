@@ -60,7 +60,7 @@ async fn new_program_stops_where_it_ends_and_else_reaches_all() -> anyhow::Resul
     );
     let said = std::fs::read_to_string(&log)?;
     assert!(
-        said.contains("has ended on") && said.contains("former program"),
+        said.contains("has crashed on") && said.contains("former program"),
         "{said}"
     );
     assert_eq!(running(&consortium, &next).len(), 1);

@@ -152,7 +152,7 @@ impl Record {
             [KIND_RECOVERED, body @ ..] => Ok(Self::Recovered(Box::new(Recovery::decode(body)?))),
             [KIND_MARKED, body @ ..] => alloy_rlp::decode_exact(body)
                 .map(Self::Marked)
-                .map_err(|error| DecodeError::malformed("a mark", error)),
+                .map_err(|error| DecodeError::malformed("a vote sequence", error)),
             [KIND_FORGOTTEN, body @ ..] => alloy_rlp::decode_exact(body)
                 .map(|through| Self::Forgotten { through })
                 .map_err(|error| DecodeError::malformed("a record of dropped votes", error)),

@@ -41,7 +41,7 @@ const KEYS: [Key; 5] = [
         // with many members. With a lower limit, the group could never vote to raise it again.
         name: TX_GAS_LIMIT,
         values: 10_000_000..=9_007_199_254_740_991,
-        accepted: "10000000 gas, which votes and proofs of life may need, to 2^53 - 1",
+        accepted: "10000000 gas, which votes and liveness attestations may need, to 2^53 - 1",
     },
     Key {
         // No round lasts longer than a minute (spec/ledger.md 3).

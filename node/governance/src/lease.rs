@@ -59,7 +59,7 @@ impl Governance {
         }
         if !(now.unix_ms + 1..=now.unix_ms + LEASE_MS_MAX).contains(&until_ms) {
             return Err(GovernanceRefusal::Range {
-                what: "the end of the lease",
+                what: "the expiry of the lease",
                 found: until_ms,
                 accepted: "up to an hour after the block",
             });
@@ -132,7 +132,7 @@ impl Governance {
         if !self.line().any(|waiting| waiting == account) {
             if self.line.len() >= GovernanceLimits::SEATS {
                 return Err(GovernanceRefusal::Full {
-                    what: "accounts in line for the lease",
+                    what: "accounts queued for the lease",
                     found: self.line.len(),
                     accepted: GovernanceLimits::SEATS,
                 });

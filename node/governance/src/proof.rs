@@ -51,7 +51,7 @@ impl Governance {
         }
         if proof.version < self.protocol_version() {
             return Err(GovernanceRefusal::Range {
-                what: "the protocol version of the proof",
+                what: "the protocol version of the liveness attestation",
                 found: u64::from(proof.version),
                 accepted: "the one in force or a later one",
             });

@@ -31,10 +31,12 @@ pub struct Vote {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockedReason {
     /// The node that is to become a sealer has no recent liveness attestation.
-    #[error("node {} has no proof of life from the last minute", .0.short())]
+    #[error("node {} has no liveness attestation from the last minute", .0.short())]
     NotLive(NodeId),
     /// Too few sealers of the new set are live.
-    #[error("{live} of the sealers of the new set have a proof of life from the last minute, {needed} are needed")]
+    #[error(
+        "{live} of the sealers of the new set have a liveness attestation from the last minute, {needed} are needed"
+    )]
     Quorum { live: usize, needed: usize },
     /// The sealers have already changed in this block, and may change only once per block.
     #[error("the sealers have changed in this block already")]

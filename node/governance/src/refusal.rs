@@ -92,7 +92,7 @@ pub enum GovernanceRefusal {
         accepted: usize,
     },
     /// A liveness attestation names a block that is too old or does not exist yet.
-    #[error("the proof is about block {found}; accepted are the {accepted} blocks before {height}")]
+    #[error("the liveness attestation is about block {found}; accepted are the {accepted} blocks before {height}")]
     ProofHeight {
         /// The height of the block that the liveness attestation names.
         found: u64,
@@ -118,7 +118,7 @@ pub enum GovernanceRefusal {
     #[error("an approved change of the sealers needs node {} and goes first; a seat resumes a deferred one with advance", .0.short())]
     NodeNeeded(NodeId),
     /// The group would stall without this node, and the lease request does not accept that by setting `pause`.
-    #[error("the group tolerates no fault: without node {} it stands still, which only an announced pause allows", .0.short())]
+    #[error("the group tolerates no fault: without node {} it is stalled, which only an announced pause allows", .0.short())]
     PauseRequired(NodeId),
     /// An account with a seat cannot be an operator.
     #[error("{0} has a seat in the committee and cannot be an operator")]
@@ -187,7 +187,7 @@ pub enum RecoveryRefusal {
         accepted: B256,
     },
     /// The recovery restarts the chain from a block other than this ledger's newest.
-    #[error("it goes on from block {found_height} {found}; here that is block {height} {hash}")]
+    #[error("it continues from block {found_height} {found}; here that is block {height} {hash}")]
     Block {
         /// The height of the block that the recovery names.
         found_height: u64,

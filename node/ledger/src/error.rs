@@ -53,8 +53,8 @@ pub enum OpenError {
     /// The folder is only the local copy of an external database that is no longer configured. The vote log is in that
     /// database, so the group cannot run without it.
     #[error(
-        "the ledger in {folder} is only a copy of a store, and [storage] connection is not set; set it again, and with type=rocksdb \
-         remove it only when the store's state is movedOut. If the store is lost for good, move the folder away: the node fetches \
+        "the ledger in {folder} is only a copy of an external database, and [storage] connection is not set; set it again, and with type=rocksdb \
+         remove it only when the database's state is movedOut. If the database is lost for good, move the folder away: the node fetches \
          the ledger from its peers and abstains until it is safe"
     )]
     Copy {
@@ -98,7 +98,7 @@ pub enum LedgerError {
         why: String,
     },
     /// An earlier write failed; what is on disk is unknown until the ledger is opened again.
-    #[error("the ledger takes no more blocks since a write failed: {0}; mend the cause, then restart the group")]
+    #[error("the ledger takes no more blocks since a write failed: {0}; fix the cause, then restart the group")]
     Halted(String),
     /// The block to commit does not extend the head, or disagrees with its own receipts, state or certificate. Nothing
     /// was written.

@@ -273,7 +273,12 @@ pub(crate) fn decode_sealers(bytes: &[u8]) -> Result<SealerSet, LedgerError> {
 
 /// Decodes the block height and index that are stored under a transaction's hash.
 pub(crate) fn decode_position(hash: &B256, bytes: &[u8]) -> Result<(u64, u32), LedgerError> {
-    let corrupt = || LedgerError::corrupt(format!("place of transaction {hash}"), format!("{} bytes", bytes.len()));
+    let corrupt = || {
+        LedgerError::corrupt(
+            format!("location of transaction {hash}"),
+            format!("{} bytes", bytes.len()),
+        )
+    };
     let (height, index) = bytes.split_first_chunk::<8>().ok_or_else(corrupt)?;
     let index: [u8; 4] = index.try_into().map_err(|_| corrupt())?;
     Ok((u64::from_be_bytes(*height), u32::from_be_bytes(index)))

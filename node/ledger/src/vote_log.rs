@@ -42,7 +42,7 @@ pub(crate) const COMPACT_BYTES: u64 = 16 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum VoteLogError {
     /// A file operation failed.
-    #[error("{action} the vote log {file}: {source}; free space, or mend the disk and restart the node")]
+    #[error("{action} the vote log {file}: {source}; free space, or repair the disk and restart the node")]
     Io {
         /// The operation that failed.
         action: &'static str,
@@ -73,7 +73,7 @@ pub enum VoteLogError {
         found: usize,
     },
     /// An earlier append or sync failed; what is on disk is unknown until the log is opened again.
-    #[error("the vote log {file} takes no more records since a write failed; mend the cause, then restart the group")]
+    #[error("the vote log {file} takes no more records since a write failed; fix the cause, then restart the group")]
     Halted { file: PathBuf },
     /// The external database that holds the log failed.
     #[error("store a vote: {0}")]

@@ -32,7 +32,7 @@ pub(crate) fn verify_agency(pem: &str, trust: &TrustSet, blacklist: &Blacklist, 
     } else if !certificate.is_ca() {
         "is no authority"
     } else if !(validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&now) {
-        "is outside its dates"
+        "is outside its validity period"
     } else if blacklist.agencies.contains(&name) || blacklist.serials.contains(&Serial::new(certificate.raw_serial())) {
         "is on the blacklist"
     } else {

@@ -238,7 +238,7 @@ impl PeerTable {
         let replaced = match slot {
             Some(existing) if existing.stop.is_cancelled() => slot.take(),
             Some(existing) if takes_over(existing.origin, connection.origin, &self.own, &node_id) => {
-                existing.close("another connection of the same two processes takes its place");
+                existing.close("another connection of the same two processes replaces it");
                 slot.take()
             }
             Some(existing) => return Admission::Occupied(Arc::clone(existing)),

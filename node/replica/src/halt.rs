@@ -33,7 +33,7 @@ impl Halt {
             self.metrics.halted(true);
             error!(
                 group = %self.group, alarm = "group_halted", cause = reason.cause.name(),
-                "group {} has halted on this node: {reason}; its other groups go on; run `althing doctor`", self.group
+                "group {} has halted on this node: {reason}; its other groups continue; run `althing doctor`", self.group
             );
         }
     }

@@ -167,7 +167,7 @@ impl Liveness {
             .call(to, input, &head.hash, head.height + PROOF_BLOCKS);
         let answers = self.context.pool.submit(vec![raw], Origin::OWN, &self.context.ledger);
         for refused in answers.into_iter().filter_map(Result::err) {
-            debug!("the pool refused a proof of life: {refused}");
+            debug!("the pool refused a liveness attestation: {refused}");
         }
     }
 

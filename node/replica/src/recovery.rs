@@ -184,7 +184,7 @@ fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoverySta
             "block {height} of this node carries another recovery, {carried}"
         ))),
         None => Ok(RecoveryStatus::Refused(format!(
-            "the group went on without it: block {height} of this node was made by the old sealers. If the other nodes adopted the \
+            "the group continued without it: block {height} of this node was made by the old sealers. If the other nodes adopted the \
              recovery, move this group's data away: the node fetches the ledger again"
         ))),
     }

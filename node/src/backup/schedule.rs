@@ -158,7 +158,7 @@ impl Worker {
     fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
         ensure!(
             !(self.may_be_forged)(),
-            "its checkpoint does not confirm the ledger; backups go on when it does (docs/operations/checkpoints.md)"
+            "its checkpoint does not confirm the ledger; backups resume when it does (docs/operations/checkpoints.md)"
         );
         let backup = Backup {
             archive: &Archive::open(&self.location, self.stop.clone())?,

@@ -70,7 +70,7 @@ fn next(newest: &Index, present: Present) -> Next {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MissingBlock {
     #[error(
-        "the target has block {height}, which this ledger lacks: it ends at block {head}. Backups go on when the node has caught up; if no \
+        "the target has block {height}, which this ledger lacks: it ends at block {head}. Backups resume when the node has caught up; if no \
          peer has the blocks, give the node an empty disk again, so that it restores them"
     )]
     Behind { height: u64, head: u64 },
@@ -126,7 +126,7 @@ impl Backup<'_> {
         let chosen = newest.map(|newest| anyhow::Ok((self.choose(&newest, &head)?, newest)));
         let is_full_due = match chosen.transpose()? {
             Some((Next::Behind, newest)) if self.chosen == Some(head.hash) => bail!(
-                "the ledger was returned to block {}; backups go on after a recovery, or when the node has block {} again",
+                "the ledger was returned to block {}; backups resume after a recovery, or when the node has block {} again",
                 head.height,
                 newest.height
             ),
@@ -244,7 +244,7 @@ impl Backup<'_> {
         let base = self.ledger.genesis().snapshots().newest(head.height);
         ensure!(
             base.unwrap_or(0) >= self.ledger.oldest().state,
-            "the ledger ends before the block that marks its snapshot; backups go on when the node has caught up"
+            "the ledger ends before the block with its snapshot commitment; backups resume when the node has caught up"
         );
         let index = self.index(Name { series, number: 0 }, &head)?;
         self.write(index.first.unwrap_or(1), base, index)

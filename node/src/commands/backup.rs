@@ -163,7 +163,7 @@ impl Node<'_> {
             let store = althing_store::connect(&self.files.base().join(connection), self.own, spec.genesis.group_id)?;
             ensure!(
                 !althing_ledger::store::is_occupied(store)?,
-                "its store has a ledger; connect an empty database first"
+                "its database has a ledger; connect an empty database first"
             );
         }
         Ok(())

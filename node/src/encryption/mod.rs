@@ -189,7 +189,7 @@ impl Keeper {
             (Some(why), Some(_)) => {
                 error!(
                     alarm = "key_failing",
-                    "the node goes on, but may not get its data key after a restart: {why}"
+                    "the node continues, but may not get its data key after a restart: {why}"
                 );
             }
             (None, Some((cipher, key))) => {

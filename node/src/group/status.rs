@@ -74,7 +74,7 @@ impl Group {
         self.serves()?;
         if !self.store_answers() {
             return Err(format!(
-                "group {} waits for its store, which does not answer",
+                "group {} waits for its database, which does not answer",
                 self.id()
             ));
         }
@@ -213,7 +213,7 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     };
     Some(format!(
         "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains {end}. If the other sealers are no \
-         quorum, bind its old volume again if it had one and has no store (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
+         quorum, bind its old volume again if it had one and has no external database (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
          if all its ledgers were lost, docs/operations/ledger-backups.md)"
     ))
 }
@@ -221,7 +221,7 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
 fn standstill(waited_ms: u64, height: u64) -> Option<String> {
     let seconds = waited_ms / 1_000;
     (waited_ms >= STANDSTILL_MS)
-        .then(|| format!("it stands still: transactions have waited {seconds} s for block {height}"))
+        .then(|| format!("it is stalled: transactions have waited {seconds} s for block {height}"))
 }
 
 /// Why a group whose sealers are connected cannot make a block.

@@ -354,7 +354,7 @@ impl Families {
         );
         r.register_with_unit(
             "certificate_not_after",
-            "End of a certificate's validity, since 1970, by its use: p2p, rpc, channel",
+            "Expiry of a certificate, since 1970, by its use: p2p, rpc, channel",
             Unit::Seconds,
             self.certificate_end.clone(),
         );

@@ -70,12 +70,12 @@ impl StoreMetrics {
         let r = registry.sub_registry_with_prefix("althing");
         r.register(
             "store_state",
-            "1 for the state of the group's store",
+            "1 for the state of the group's database",
             self.state.clone(),
         );
         r.register(
             "store_info",
-            "1, with the engine and the server of the group's store",
+            "1, with the engine and the server of the group's database",
             self.info.clone(),
         );
         r.register(
@@ -85,13 +85,13 @@ impl StoreMetrics {
         );
         r.register_with_unit(
             "store_write",
-            "Time of a transaction in the store, with its retries, by lane: blocks, votes",
+            "Time of a transaction in the database, with its retries, by lane: blocks, votes",
             Unit::Seconds,
             self.writes.clone(),
         );
         r.register(
             "store_failures",
-            "Calls of the store that have failed",
+            "Calls of the database that have failed",
             self.failures.clone(),
         );
     }

@@ -32,8 +32,8 @@ impl Stores {
         let status = self.monitors.lock().get(&id)?.status();
         Some(
             match status.percent.filter(|_| status.state == StoreState::TakingOver) {
-                Some(percent) => format!("group {id} takes over its store: {percent} % is copied and checked"),
-                None => format!("group {id} opens its store"),
+                Some(percent) => format!("group {id} takes over its database: {percent} % is copied and checked"),
+                None => format!("group {id} opens its database"),
             },
         )
     }

@@ -66,26 +66,26 @@ pub(crate) fn check_node(address: &str, recorded: &str, node: NodeId) -> Result<
     }
     let (other, own): (String, _) = (recorded.chars().take(8).collect(), node.short());
     Err(StoreError::Refused(format!(
-        "the store at {address} belongs to node {other}, and this is node {own}; give each node a database of its own. \
+        "the database at {address} belongs to node {other}, and this is node {own}; give each node a database of its own. \
          If that node was deleted, connect an empty database"
     )))
 }
 
 pub(crate) fn not_created(address: &str) -> StoreError {
     StoreError::Refused(format!(
-        "the store at {address} has no tables; if it was emptied, restore it and restart the node"
+        "the database at {address} has no tables; if it was emptied, restore it and restart the node"
     ))
 }
 
 pub(crate) fn wrong_password(address: &str) -> StoreError {
     StoreError::Refused(format!(
-        "the store at {address} does not accept the user and password; correct them in the connection's uri"
+        "the database at {address} does not accept the user and password; correct them in the connection's uri"
     ))
 }
 
 pub(crate) fn tls_failed(address: &str, why: impl Display) -> StoreError {
     StoreError::Refused(format!(
-        "TLS with the store at {address} failed: {why}; put the certificate of the server's authority into the connection's {CA_FILE}, \
+        "TLS with the database at {address} failed: {why}; put the certificate of the server's authority into the connection's {CA_FILE}, \
          and use a host name that the server's certificate has. For PostgreSQL on this machine, you can instead end the uri with \
          ?sslmode=disable"
     ))
@@ -93,16 +93,18 @@ pub(crate) fn tls_failed(address: &str, why: impl Display) -> StoreError {
 
 pub(crate) fn unreachable(address: &str, why: impl Display) -> StoreError {
     StoreError::Unavailable(format!(
-        "the store at {address} is unavailable: {why}; check the server and the network"
+        "the database at {address} is unavailable: {why}; check the server and the network"
     ))
 }
 
 pub(crate) fn full(address: &str) -> StoreError {
-    StoreError::Unavailable(format!("the disk of the store at {address} is full; free space there"))
+    StoreError::Unavailable(format!(
+        "the disk of the database at {address} is full; free space there"
+    ))
 }
 
 pub(crate) fn loses_commits(address: &str, setting: &str, remedy: &str) -> StoreError {
     StoreError::Refused(format!(
-        "the store at {address} can lose commits, because {setting}; {remedy}"
+        "the database at {address} can lose commits, because {setting}; {remedy}"
     ))
 }

@@ -24,7 +24,7 @@ pub(crate) fn wait<T>(
 ) -> Result<T, StoreError> {
     let no_threads = |error| {
         StoreError::Refused(format!(
-            "the threads for stores did not start: {error}; restart the node"
+            "the threads for databases did not start: {error}; restart the node"
         ))
     };
     let _entered = RUNTIME.as_ref().map_err(no_threads)?.enter();

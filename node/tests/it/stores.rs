@@ -124,7 +124,7 @@ fn archive_sealer_keeps_old_states_through_both_moves_and_a_takeover() {
     node.stop();
     let mut node = start(&moving, STORED);
     blocks_until(&node, "ready");
-    node.until_said("has moved into the store");
+    node.until_said("has moved into the database");
     assert!(!moving.file("data/group1/votes.log").exists());
     let metrics = node.page("/metrics");
     for line in [
@@ -139,7 +139,7 @@ fn archive_sealer_keeps_old_states_through_both_moves_and_a_takeover() {
     let key = [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0];
     let row = server.rows("node", 1, "receipts").unwrap().remove(0).1;
     server.set_row("node", 1, "receipts", &key, b"changed").unwrap();
-    node.until("block 1 is read from the store", |node| {
+    node.until("block 1 is read from the database", |node| {
         first_block(node, &first)[1].is_null()
     });
     server.set_row("node", 1, "receipts", &key, &row).unwrap();
@@ -161,7 +161,7 @@ fn archive_sealer_keeps_old_states_through_both_moves_and_a_takeover() {
 
     node.stop();
     let mut node = start(&moving, ON_DISK);
-    node.until_said("is only a copy of a store");
+    node.until_said("is only a copy of an external database");
     node.stop();
     let node = start(&moving, LEAVING);
     blocks_until(&node, "movedOut");
@@ -275,7 +275,7 @@ fn joins_with_an_empty_database_and_is_taken_over(blocks: u64) {
 
     lose_disk(folder, node);
     let mut node = start(folder, STORED);
-    node.until_said("the store is taken over");
+    node.until_said("the database is taken over");
     (0..12).for_each(|_| has_block_of(&node, &emit(&mut account)));
     newcomer.serves_first_block(&node);
     store_is_intact(folder);

@@ -168,7 +168,7 @@ impl Metrics {
         );
         registry.register(
             "disruption_blocked",
-            "1 while a node waits for its turn to be restarted, by the rule that blocks it",
+            "1 while a node waits for a rolling restart, by the rule that blocks it",
             metrics.blocked.clone(),
         );
         registry.register(

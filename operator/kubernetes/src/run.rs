@@ -142,7 +142,7 @@ async fn work(
     let listed = watches.listed();
     tokio::select! {
         () = stop.cancelled() => return leadership.resign().await,
-        () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process ends"),
+        () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process exits"),
         () = listed => info!("every watch has had its first list"),
         watch_exit = watch_exit(&mut watches.tasks) => return watch_exit,
     }
@@ -150,7 +150,7 @@ async fn work(
     let driving = driver::drive(context, arguments.concurrency, stop.clone());
     tokio::select! {
         () = driving => {}
-        () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process ends"),
+        () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process exits"),
         watch_exit = watch_exit(&mut watches.tasks) => return watch_exit,
     }
     let _ = polling.await;
@@ -164,7 +164,7 @@ async fn work(
 /// the process must then exit to discard its cache.
 async fn watch_exit(watches: &mut JoinSet<StoreRestored>) -> anyhow::Result<()> {
     match watches.join_next().await {
-        Some(Ok(restored)) => bail!("{restored}; this process ends to discard its cache"),
+        Some(Ok(restored)) => bail!("{restored}; this process exits to discard its cache"),
         other => bail!("a watch has ended: {other:?}"),
     }
 }

@@ -97,7 +97,7 @@ pub fn check_key(what: &str, found: KeyKind, whose: IdentityKind, edition: Crypt
             &format!("{what}: found {found}; accepted:"),
             accepted,
             edition,
-            "put the key of this edition in its place",
+            "replace it with a key of this edition",
         ))
     }
 }

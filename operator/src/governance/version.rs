@@ -21,7 +21,7 @@ impl fmt::Display for AwaitedSealer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.supports {
             Some(newest) => write!(f, "{} supports only up to {newest} and needs an upgrade", self.name),
-            None => write!(f, "{} has no current proof of life", self.name),
+            None => write!(f, "{} has no current liveness attestation", self.name),
         }
     }
 }

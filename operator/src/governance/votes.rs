@@ -140,7 +140,7 @@ impl Comparison<'_> {
     fn awaited(&self, request: &ChangeRequest) -> Option<String> {
         let sealers = awaited_sealers(self.chain, request, self.context.names)?;
         Some(if sealers.is_empty() {
-            "it passes with the next proof of life".to_owned()
+            "it passes with the next liveness attestation".to_owned()
         } else {
             format!("it waits for sealers: {}", abridge_list(sealers.iter()).join("; "))
         })

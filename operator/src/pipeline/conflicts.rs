@@ -154,7 +154,7 @@ impl Outcomes {
 /// genesis still counts, because the old value would otherwise look like a mistake.
 fn with_genesis(conflict: Conflict) -> String {
     match conflict {
-        Conflict::PauseOutlastsRound { .. } | Conflict::ExpiryWithinRound { .. } | Conflict::TooFewPlaces { .. } => {
+        Conflict::PauseOutlastsRound { .. } | Conflict::ExpiryWithinRound { .. } | Conflict::PeerLimitTooLow { .. } => {
             format!(
                 "{conflict}. The timeout and sealers of the genesis count even after a vote has changed them, because a node with a new disk \
              starts from them"

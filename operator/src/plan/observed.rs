@@ -169,7 +169,7 @@ impl PodProblem {
     /// Returns advice for an unschedulable pod, chosen by keywords in the scheduler's message `why`.
     pub fn remedy_for_scheduling(why: &str) -> &'static str {
         if why.contains("anti-affinity") {
-            "the sealers of a group must stand apart: add a machine or zone that has none of them, or relax spec.template.sealersApart"
+            "the sealers of a group must run apart: add a machine or zone that has none of them, or relax spec.template.sealersApart"
         } else if why.contains("node affinity/selector") {
             "label a machine for spec.template.nodeSelector, or with its zone for spec.template.sealersApart; else uncordon one, or lower spec.resources"
         } else {

@@ -92,7 +92,7 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
         panic!("{letter} does not report");
     };
     let message = "it is so".to_owned();
-    let remedy = "mend it".to_owned();
+    let remedy = "fix it".to_owned();
     let place = if cause.is_warning() {
         &mut report.warning
     } else {
@@ -214,7 +214,7 @@ fn gravest_report_of_an_agent_becomes_the_condition() {
         );
         assert_eq!(
             ready(&plan).message,
-            format!("the agent of agency-{letter}: it is so; mend it")
+            format!("the agent of agency-{letter}: it is so; fix it")
         );
     }
 }

@@ -236,7 +236,7 @@ fn a_key_of_the_other_edition_stops_its_object_with_a_sentence() {
     assert_eq!(
         text,
         "the key of node/node-0: found a P-256 key; accepted: an SM2 key, because the consortium's cryptography is SM; \
-         put the key of this edition in its place"
+         replace it with a key of this edition"
     );
     let agency = AgencyName::new("agency-a").unwrap();
     let governance = Identity::Governance(agency);

@@ -170,7 +170,7 @@ fn node_stays_as_it_is_when_it_cannot_have_its_secret() {
 #[test]
 fn fault_of_a_store_comes_before_a_takeover_and_a_halt() {
     let (all, mut edge) = stored();
-    edge.group_report("node-3", 2).halted = Some("its store".to_owned());
+    edge.group_report("node-3", 2).halted = Some("its database".to_owned());
     for (state, reason) in [
         (StoreState::Ready, Reason::TakingOver),
         (StoreState::Unreachable, Reason::StoreUnavailable),

@@ -75,7 +75,7 @@ fn image_that_dies_after_a_minute_stays_on_one_node() {
         .condition(ConditionType::RestartPending)
         .unwrap();
     assert_eq!(waits.reason, Reason::UpgradeStopped);
-    for words in ["node:2 has ended on node-5", "exit code 1"] {
+    for words in ["node:2 has crashed on node-5", "exit code 1"] {
         assert!(waits.message.contains(words), "{waits:?}");
     }
     assert_eq!(edge.converge(&all, "trade", after(6000)).0, ["restart node-5", "--"]);

@@ -362,7 +362,7 @@ fn problem(side: Side, halt: &Halt) -> Problem {
                      {{threshold: {threshold}, accounts: [{}]}}",
                     accounts.join(", ")
                 ),
-                "so many of them could have kept a hidden way to all tokens; if your agency trusts that they have not, \
+                "a threshold of them could have kept a back door to all tokens; if your agency trusts that they have not, \
                  write this value into spec.contracts.founding, and otherwise deploy a new bridge",
             )
         }

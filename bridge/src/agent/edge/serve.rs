@@ -152,7 +152,7 @@ pub(super) fn publish(publisher: &Sender<Published>, change: impl FnOnce(&mut Pu
             tracing::warn!(cause = problem.cause.name(), "{}; {}", problem.message, problem.remedy);
         }
         for cause in before.iter().filter(|it| !after.contains(it)) {
-            tracing::info!(cause = cause.name(), "the problem has ended");
+            tracing::info!(cause = cause.name(), "the problem is resolved");
         }
     });
 }

@@ -47,7 +47,7 @@ elseif holds("Reconciling") and has_fault() then
   health.message = message_of("Reconciling", "it does not work")
 elseif holds("CrashLoop") then
   health.status = "Degraded"
-  health.message = message_of("CrashLoop", "its container keeps ending")
+  health.message = message_of("CrashLoop", "its container keeps crashing")
 elseif holds("RestartPending") and status.blockedBy == "UpgradeStopped" then
   health.status = "Degraded"
   health.message = message_of("RestartPending", "the upgrade has stopped")

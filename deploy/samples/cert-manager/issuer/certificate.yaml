@@ -30,5 +30,5 @@ spec:
     # P-256. The default, RSA, is refused.
     algorithm: ECDSA
     size: 256
-    # Each renewal then is a rollover. With Never it keeps the key, and clients need nothing new until the old certificate ends.
+    # Each renewal then is a rollover. With Never it keeps the key, and clients need nothing new until the old certificate expires.
     rotationPolicy: Always

@@ -112,12 +112,7 @@ pub(crate) async fn sealers_wait_for_a_machine_and_work_with_narrow_egress(case:
         }
         case.apply(&json!(object).to_string()).await?;
     }
-    says(
-        &case,
-        "ledgernodes",
-        &["must stand apart", "spec.template.sealersApart"],
-    )
-    .await?;
+    says(&case, "ledgernodes", &["must run apart", "spec.template.sealersApart"]).await?;
     case.patch(
         "consortium/trade",
         &json!({"spec": {"template": {"sealersApart": null}}}),

@@ -137,7 +137,7 @@ impl Ledger {
         suite: Arc<dyn Suite>,
     ) -> Result<Self, OpenError> {
         let hash = suite.hash_fn();
-        let folder = Path::new("the store");
+        let folder = Path::new("the database");
         let damaged = |source| match source {
             LedgerError::Storage { source, .. } => OpenError::Storage {
                 folder: folder.into(),

@@ -22,9 +22,9 @@ pub(super) fn through(cipher: Option<&Cipher>, disk: Arc<dyn Storage>) -> Result
         .filter(|it| it.len() == Cipher::OVERHEAD);
     let Some(cipher) = cipher.cloned() else {
         return match marker {
-            Some(_) => {
-                refuse("it is encrypted, and the node is not; set spec.encryption ([storage_security] enable) again")
-            }
+            Some(_) => refuse(
+                "it is encrypted, but encryption is off for this node; set spec.encryption ([storage_security] enable) again",
+            ),
             None => Ok(disk),
         };
     };
@@ -39,7 +39,9 @@ pub(super) fn through(cipher: Option<&Cipher>, disk: Arc<dyn Storage>) -> Result
     }
     for column in Column::ALL {
         if storage.disk.seek(column, &[], &[])?.is_some() {
-            return refuse("it is not encrypted, and the node is; remove spec.encryption ([storage_security] enable)");
+            return refuse(
+                "it is not encrypted, but encryption is on for this node; remove spec.encryption ([storage_security] enable)",
+            );
         }
     }
     let mut batch = Batch::default();

@@ -18,7 +18,7 @@ pub enum StorageError {
     #[error("the data is corrupt: {0}")]
     Corrupt(String),
     /// The disk has no room.
-    #[error("the disk is full: {0}; free space, and the group goes on by itself")]
+    #[error("the disk is full: {0}; free space, and the group resumes by itself")]
     Full(String),
     /// The folder cannot be written.
     #[error("the folder cannot be written: {0}; give the node's user the right to write there, then restart the node")]

@@ -47,7 +47,7 @@ pub enum StoreError {
     #[error("{0}")]
     Refused(String),
     /// The owner record is not the expected one. Nothing was written.
-    #[error("the owner record of the store has changed")]
+    #[error("the owner record of the database has changed")]
     OwnerChanged,
 }
 

@@ -56,7 +56,7 @@ pub(super) struct Claim {
 
 pub(super) fn fenced() -> StorageError {
     StorageError::Fenced(
-        "another process has claimed this node's store, so this one neither votes nor commits, also after a restart; stop it. To \
+        "another process has claimed this node's database, so this one neither votes nor commits, also after a restart; stop it. To \
          return to this machine, stop the other process, move the group's data folder here away and keep it, and start this one"
             .into(),
     )
@@ -131,7 +131,7 @@ impl Link {
             return Ok(Claim { link, lane, owner });
         }
         Err(StorageError::Unavailable(
-            "another process claims the store or writes to it at the same time; run this node only once".into(),
+            "another process claims the database or writes to it at the same time; run this node only once".into(),
         ))
     }
 
@@ -148,7 +148,7 @@ impl Link {
                 fenced()
             }
             _ => {
-                let why = "the store lacks writes that it had confirmed, as after a restore or with a wrong uri";
+                let why = "the database lacks writes that it had confirmed, as after a restore or with a wrong uri";
                 // The right store may come back, so only the next opening judges whether votes are lost.
                 let remembered = self.disk.remember(|binding| {
                     if is_of_claim(confirmed, binding.claim) {

@@ -89,14 +89,14 @@ impl LocalCopy {
 /// Converts a failed database read into an error that is safe to show to any client, without the database's address or
 /// user.
 fn unreadable(error: StorageError) -> StorageError {
-    tracing::debug!("the store cannot be read: {error}");
+    tracing::debug!("the database cannot be read: {error}");
     if let StorageError::Corrupt(why) = error {
         return StorageError::Unavailable(format!(
-            "this node's store is damaged: {why}; ask another node. Its administrator finds the rows with `althing store verify`"
+            "this node's database is damaged: {why}; ask another node. Its administrator finds the rows with `althing store verify`"
         ));
     }
     StorageError::Unavailable(
-        "old blocks are in this node's store, which cannot be read now; try again, or ask another node".into(),
+        "old blocks are in this node's database, which cannot be read now; try again, or ask another node".into(),
     )
 }
 

@@ -60,7 +60,7 @@ impl Monitor {
             server_id: before.as_ref().and_then(|it| it.status.server_id.clone()),
             state: StoreState::Unreachable,
             percent: None,
-            message: Some("the node is connecting to the store".into()),
+            message: Some("the node is connecting to the database".into()),
         };
         let seen = Seen {
             status,
@@ -167,9 +167,9 @@ impl Monitor {
         if before.is_none() || seen.logged_at.is_none_or(|at| at.elapsed() >= PROGRESS_PAUSE) {
             seen.logged_at = Some(Instant::now());
             match state {
-                StoreState::MovingIn => info!(percent, "the ledger is moving into the store"),
-                StoreState::MovingOut => info!(percent, "the ledger is moving out of the store"),
-                _ => info!(percent, "the local copy is being built from the store"),
+                StoreState::MovingIn => info!(percent, "the ledger is moving into the database"),
+                StoreState::MovingOut => info!(percent, "the ledger is moving out of the database"),
+                _ => info!(percent, "the local copy is being built from the database"),
             }
         }
     }
@@ -187,7 +187,7 @@ impl Monitor {
         self.meter.wrote(lane, time.as_secs_f64());
         let mut seen = self.seen.lock();
         if seen.write_trouble.take().is_some() {
-            info!("the store takes writes again");
+            info!("the database takes writes again");
         } else if time >= SLOW {
             seen.slow_at = Some(Instant::now());
         }
@@ -196,7 +196,7 @@ impl Monitor {
     pub(super) fn write_failed(&self, error: &StorageError) {
         self.meter.failed();
         if self.seen.lock().write_trouble.replace(error.clone()).is_none() {
-            warn!("a write to the store has failed, and is repeated: {error}");
+            warn!("a write to the database has failed, and is repeated: {error}");
         }
     }
 
@@ -207,8 +207,8 @@ impl Monitor {
     pub(super) fn probed(&self, trouble: Option<&StorageError>) {
         let before = std::mem::replace(&mut self.seen.lock().probe_trouble, trouble.cloned());
         match (before, trouble) {
-            (None, Some(error)) => warn!("the store cannot be used: {error}"),
-            (Some(_), None) => info!("the store answers again"),
+            (None, Some(error)) => warn!("the database cannot be used: {error}"),
+            (Some(_), None) => info!("the database answers again"),
             _ => {}
         }
     }

@@ -26,7 +26,7 @@ impl MoveState {
         let known = [Self::Whole, Self::MovingIn, Self::Replacing, Self::MovedOut]
             .into_iter()
             .find(|it| *it as u8 == number);
-        known.ok_or_else(|| StorageError::Corrupt(format!("the record own/standing of the store is {number}")))
+        known.ok_or_else(|| StorageError::Corrupt(format!("the record own/standing of the database is {number}")))
     }
 
     /// Returns the batch that writes this record.

@@ -134,7 +134,7 @@ impl Opening<'_> {
             binding.restored = self.config.restored;
         })?;
         self.remove_votes_file()?;
-        info!(store = link.store.address(), epoch, "the store is claimed");
+        info!(store = link.store.address(), epoch, "the database is claimed");
         self.settle(&link, &mut blocks, &facts, way)?;
         let is_disk_behind = way != OpenMode::Upload && way != OpenMode::New && facts.local < facts.stored;
         Ok(Some(Claimed {
@@ -154,7 +154,7 @@ impl Opening<'_> {
         }
         match facts.local {
             Some(height) if way == OpenMode::Upload => {
-                info!("the ledger has moved into the store; the local disk is only a copy now");
+                info!("the ledger has moved into the database; the local disk is only a copy now");
                 self.horizon()
                     .begin(&link.disk, height, read_oldest(&*self.local)?.header)
             }
@@ -215,11 +215,11 @@ impl Opening<'_> {
         let reader = StoreReader::new(Arc::clone(&store));
         let marker = reader.get(Column::Meta, keys::FORMAT)?;
         if let Some(why) = marker.and_then(|it| format::refusal(format::of_marker(&it).unwrap_or(0))) {
-            return Err(StorageError::Refused(format!("the ledger in the store {why}")));
+            return Err(StorageError::Refused(format!("the ledger in the database {why}")));
         }
         if let Some(stored) = record(&reader, keys::IDENTITY)? {
             let advice = "connect the node to its own database, or use the group's original genesis";
-            refuse_foreign(&stored, &own, "the store", advice)?;
+            refuse_foreign(&stored, &own, "the database", advice)?;
         }
         Ok(Arc::new(Link {
             store,
@@ -249,7 +249,7 @@ impl Opening<'_> {
         // Otherwise the store would count as empty, and all its rows would be deleted.
         if has_identity && stored.is_none() && move_state == MoveState::Whole {
             return Err(StorageError::Corrupt(
-                "the store has a ledger, but its table meta lacks the row `head`; repair that row, or restore the store and raise \
+                "the database has a ledger, but its table meta lacks the row `head`; repair that row, or restore the database and raise \
                  [storage] restored"
                     .into(),
             ));
@@ -293,7 +293,7 @@ impl Opening<'_> {
         } else if is_declared || facts.is_restored() || found.is_empty() {
             error!(
                 alarm = "votes_lost",
-                "the store was restored, so its vote log counts as lost: the node abstains until it is safe"
+                "the database was restored, so its vote log counts as lost: the node abstains until it is safe"
             );
             found.replace(claim, Vec::new(), restored)?
         } else {

@@ -70,11 +70,11 @@ impl Facts {
             None if self.is_leaving && !binding.is_bound && has_nothing => Ok(OpenMode::Apart),
             None if matches!(move_state, MoveState::Whole | MoveState::Replacing) => Ok(OpenMode::New),
             None if move_state == MoveState::MovedOut => refuse(
-                "the ledger has moved out of this store, which is out of date; start the node on the disk that it moved to. If that \
+                "the ledger has moved out of this database, which is out of date; start the node on the disk that it moved to. If that \
                  is lost, connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
             None => refuse(
-                "the ledger has not finished moving into this store; start the node on the disk that it moves from. If that is lost, \
+                "the ledger has not finished moving into this database; start the node on the disk that it moves from. If that is lost, \
                  connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
             Some(_) if !binding.is_bound => {
@@ -88,24 +88,24 @@ impl Facts {
                     return Ok(OpenMode::Upload);
                 }
                 refuse(
-                    "this folder and the store each hold a ledger of this node, and one is out of date; to go on with the store's, \
-                     move the group's data folder away; to go on with the folder's, connect an empty database",
+                    "this folder and the database each hold a ledger of this node, and one is out of date; to continue with the database's, \
+                     move the group's data folder away; to continue with the folder's, connect an empty database",
                 )
             }
             Some(_) if binding.needs_upload => Ok(OpenMode::Upload),
             Some(_) if is_whole => Ok(OpenMode::Resume),
             // This disk has dropped old blocks, which an upload would lose.
             Some(_) if binding.floor > 0 => refuse(
-                "the store does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
-                 store again, or restore it and raise [storage] restored. To change the store, move to type=rocksdb first. If it is \
+                "the database does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
+                 database again, or restore it and raise [storage] restored. To change the database, move to type=rocksdb first. If it is \
                  lost for good, connect an empty database and move this folder away: the node fetches the ledger from its peers and \
                  abstains until it is safe",
             ),
             Some(_) if self.restored > binding.restored => Ok(OpenMode::Upload),
             Some(_) => refuse(
-                "the store does not hold this node's ledger, and this folder is a copy without the vote log; connect the former store \
-                 again. To change the store, move to type=rocksdb first. If it is lost for good, raise [storage] restored: the node \
-                 fills this store from the folder and abstains until it is safe",
+                "the database does not hold this node's ledger, and this folder is a copy without the vote log; connect the former database \
+                 again. To change the database, move to type=rocksdb first. If it is lost for good, raise [storage] restored: the node \
+                 fills this database from the folder and abstains until it is safe",
             ),
         }
     }

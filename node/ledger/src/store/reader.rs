@@ -121,7 +121,7 @@ impl Storage for StoreReader {
     }
 
     fn write(&self, _: Batch) -> Result<(), StorageError> {
-        Err(StorageError::Refused("the store is open only for reading".into()))
+        Err(StorageError::Refused("the database is open only for reading".into()))
     }
 }
 

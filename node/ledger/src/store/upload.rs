@@ -59,7 +59,7 @@ pub(super) fn refill(link: &Link, blocks: &mut Claim) -> Result<(), StorageError
     let floor = link.disk.floor();
     if stored.height + 1 < floor {
         return Err(StorageError::Refused(format!(
-            "the store was restored to block {}, and this folder has only the blocks {floor} to {}; restore a newer backup. Or move \
+            "the database was restored to block {}, and this folder has only the blocks {floor} to {}; restore a newer backup. Or move \
              this folder away and keep it: the node fetches the missing blocks from its peers, and abstains until it is safe",
             stored.height, own.height
         )));
@@ -76,7 +76,7 @@ pub(super) fn refill(link: &Link, blocks: &mut Claim) -> Result<(), StorageError
     }
     if last != own.hash {
         return Err(StorageError::Refused(format!(
-            "this folder and the store hold different chains at block {}; to go on with the store's, move the group's data folder away",
+            "this folder and the database hold different chains at block {}; to continue with the database's, move the group's data folder away",
             stored.height
         )));
     }
@@ -84,7 +84,7 @@ pub(super) fn refill(link: &Link, blocks: &mut Claim) -> Result<(), StorageError
         info!(
             from = stored.height + 1,
             to = own.height,
-            "the blocks that the store had lost are stored again"
+            "the blocks that the database had lost are stored again"
         );
     }
     Ok(())

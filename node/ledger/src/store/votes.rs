@@ -101,7 +101,7 @@ impl FoundVotes {
     pub(super) fn resume(self, claim: Claim) -> Result<StoredVotes, StorageError> {
         if !self.is_complete() {
             return Err(StorageError::Corrupt(
-                "a row of the vote log in the store is changed or missing; raise [storage] restored: the node then abstains until it is safe".into(),
+                "a row of the vote log in the database is changed or missing; raise [storage] restored: the node then abstains until it is safe".into(),
             ));
         }
         Ok(StoredVotes {

@@ -215,7 +215,7 @@ fn step<'n>(node: &'n Node, path: &Nibbles) -> Option<(&'n Node, Nibbles)> {
 fn child<'n>(children: &'n mut [Node; 16], path: &Nibbles, at: usize) -> Result<&'n mut Node, LedgerError> {
     path.get(at)
         .and_then(|nibble| children.get_mut(usize::from(nibble)))
-        .ok_or_else(|| LedgerError::corrupt("trie", "a way through it is longer than 64 nibbles"))
+        .ok_or_else(|| LedgerError::corrupt("trie", "a path through it is longer than 64 nibbles"))
 }
 
 /// Prepends `path` to a node. A leaf or an extension gets a longer path, and a branch is wrapped in an extension.

@@ -78,7 +78,7 @@ fn a_value_in_another_row_is_corrupt() {
 fn a_folder_is_refused_unchanged_without_its_own_key() {
     for (own, other, words) in [
         (Some(1), Some(2), "another data key"),
-        (Some(1), None, "it is encrypted, and the node is not"),
+        (Some(1), None, "it is encrypted, but encryption is off for this node"),
         (None, Some(1), "it is not encrypted"),
     ] {
         let folder = tempfile::tempdir().unwrap();

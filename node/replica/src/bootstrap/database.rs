@@ -82,7 +82,7 @@ impl Database<'_> {
             info!(
                 height = built.head().height,
                 seconds = self.env.clock.elapsed(began).as_secs_f32(),
-                "the store is taken over"
+                "the database is taken over"
             );
         }
         Ok(claimed.run())
@@ -94,7 +94,7 @@ impl Database<'_> {
             if self.spec.genesis.snapshots().pending(stored.head().height) == Some(stored.oldest().state)
                 && stored.oldest().receipt > 1
             {
-                let why = "the ledger cannot leave the store before it has the block that marks its snapshot; set the engine back until the node is in sync";
+                let why = "the ledger cannot leave the database before it has the block with its snapshot commitment; set the engine back until the node is in sync";
                 return Err(self.failed(StorageError::Refused(why.to_owned())));
             }
             self.join(stored, Scope::of(&self.spec.config), Arc::clone(&target))?;
@@ -103,7 +103,7 @@ impl Database<'_> {
         drop(target);
         self.folders().finish().map_err(HaltReason::storage)?;
         self.store.monitor.settled(StoreState::MovedOut);
-        info!("the ledger and the vote log have moved out of the store; [storage] connection can be removed");
+        info!("the ledger and the vote log have moved out of the database; [storage] connection can be removed");
         Ok(())
     }
 
@@ -140,7 +140,7 @@ impl Database<'_> {
             JoinError::Refused(Unproven::False(why)) => self.failed(StorageError::Corrupt(why)),
             JoinError::Refused(why) => {
                 let address = monitor.status().address;
-                let text = format!("the ledger in the store at {address} is refused: {why}. If this node's files are right, connect an empty database");
+                let text = format!("the ledger in the database at {address} is refused: {why}. If this node's files are right, connect an empty database");
                 HaltReason::new(HaltCause::Checkpoint, monitor.fail(StorageError::Refused(text)))
             }
             JoinError::Unreadable(why) => self.failed(
@@ -154,8 +154,8 @@ impl Database<'_> {
         let monitor = &self.store.monitor;
         let error = match error {
             StorageError::Corrupt(why) => StorageError::Corrupt(format!(
-                "the ledger in the store at {} is refused: {why}. Repair its rows from a backup and restart the node, which keeps its \
-                 votes. Only if that fails, restore the whole store and raise [storage] restored, or connect an empty database: the node \
+                "the ledger in the database at {} is refused: {why}. Repair its rows from a backup and restart the node, which keeps its \
+                 votes. Only if that fails, restore the whole database and raise [storage] restored, or connect an empty database: the node \
                  then abstains, which stops a group that tolerates no fault",
                 monitor.status().address
             )),

@@ -23,7 +23,7 @@ impl Driver {
             }
             Reaction::Forged => {
                 let name = "signature";
-                let error = "it shows a mark that this node did not sign".into();
+                let error = "it shows a vote sequence that this node did not sign".into();
                 self.refuse(peer, &MessageRefusal::Invalid { name, error });
                 Ok(())
             }
@@ -41,7 +41,7 @@ impl Driver {
 
     fn release(&mut self, was_comparing: bool, outputs: Vec<Output>) -> Result<(), HaltReason> {
         if was_comparing && !self.takeover.is_comparing() {
-            info!("the other sealers have seen no vote that the store lacks: voting is enabled");
+            info!("the other sealers have seen no vote that the database lacks: voting is enabled");
         }
         self.apply(outputs)
     }

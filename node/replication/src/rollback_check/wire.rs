@@ -49,7 +49,7 @@ impl Message {
     /// Decodes a message of the rollback check. Returns `None` if the kind byte belongs to another protocol, and fails
     /// if the body is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, DecodeError> {
-        const WHAT: &str = "a message about a mark";
+        const WHAT: &str = "a message about a vote sequence";
         let mark = |body: &[u8]| alloy_rlp::decode_exact(body).map_err(|error| DecodeError::malformed(WHAT, error));
         Ok(Some(match bytes {
             [MARK, body @ ..] => Self::VoteSequence(mark(body)?),

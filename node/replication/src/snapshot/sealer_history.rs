@@ -62,7 +62,7 @@ impl SealerHistory {
         let mark = offer
             .section
             .snapshot
-            .ok_or_else(|| lie("its offer marks no snapshot"))?;
+            .ok_or_else(|| lie("its offer has no snapshot commitment"))?;
         let sets = self
             .sets
             .iter()
@@ -312,7 +312,7 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
             .map_or(Ok(()), |it| it.sealer_history.check(offer));
         let base = snapshots
             .marked_by(marked_at)
-            .ok_or_else(|| lie("its offer marks no snapshot"));
+            .ok_or_else(|| lie("its offer has no snapshot commitment"));
         let mark = match base
             .and_then(|base| sealer_history.check_offer(offer, base))
             .and_then(|mark| judged.map(|()| mark))

@@ -25,7 +25,7 @@ use crate::os::clock::Clock;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// The group's number [default: each group that has a store]
+    /// The group's number [default: each group that has an external database]
     #[arg(long, value_name = "NUMBER")]
     group: Option<u32>,
     /// The folder in which the scratch folder is made [default: that of the group's data]
@@ -54,7 +54,10 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
         reports.extend(verdict.transpose().map(|verdict| Report::new(group, verdict)));
     }
     let which = options.group.map_or_else(String::new, |group| format!(" {group}"));
-    ensure!(!reports.is_empty(), "this node has no group{which} with a store");
+    ensure!(
+        !reports.is_empty(),
+        "this node has no group{which} with an external database"
+    );
     let text = if options.json {
         serde_json::to_string_pretty(&reports)? + "\n"
     } else {
@@ -81,12 +84,12 @@ impl Node<'_> {
         }
         let store = althing_store::connect(&self.files.base().join(connection), self.own, group)?;
         let owner = store.owner(Lane::Blocks)?;
-        owner.context("the store is empty; check the connection, or start the node")?;
+        owner.context("the database is empty; check the connection, or start the node")?;
         let reader = StoreReader::new(store);
         let is_whole = is_whole(&reader)?;
         ensure!(
             is_whole,
-            "the ledger is still moving into the store, or has moved out; `status` shows which"
+            "the ledger is still moving into the database, or has moved out; `status` shows which"
         );
         let stored = match Ledger::open_reader(Arc::new(reader), &spec.genesis, self.own, Arc::clone(&self.suite)) {
             Err(OpenError::Damaged { source, .. }) => return Err(JoinError::refused(source).into()),
@@ -112,7 +115,7 @@ impl Node<'_> {
         let last = stored.head().height;
         let comparison = Arc::new(Comparison::new(stored, open(LEDGER)?, joiner.first_state(last)?)?);
         let built = joiner.build(last, comparison.clone(), &*open(SCRATCH)?)?;
-        require_confirmed(&spec, &built, "the store")?;
+        require_confirmed(&spec, &built, "the database")?;
         Ok(Some(comparison.finish(&built, &|rows| {
             lines.show(format_args!("{rows} rows are compared"))
         })?))

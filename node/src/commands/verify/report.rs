@@ -81,9 +81,9 @@ impl Report {
             group, height, rows, ..
         } = self;
         let mut text = match (&self.error, self.intact) {
-            (Some(error), _) => format!("group {group}: the store cannot be checked: {error}\n"),
-            (None, true) => format!("group {group}: the store is intact: blocks 0 to {height}, {rows} rows\n"),
-            (None, false) => format!("group {group}: the store differs from the chain\n"),
+            (Some(error), _) => format!("group {group}: the database cannot be checked: {error}\n"),
+            (None, true) => format!("group {group}: the database is intact: blocks 0 to {height}, {rows} rows\n"),
+            (None, false) => format!("group {group}: the database differs from the chain\n"),
         };
         if let Some(refusal) = &self.refusal {
             let _ = writeln!(text, "  {refusal}");

@@ -79,7 +79,7 @@ impl GroupWatcher {
 
     fn report_unreadable(&mut self, why: String) {
         if self.unreadable.as_ref() != Some(&why) {
-            error!(alarm = "reload_failed", "{why}; running groups go on");
+            error!(alarm = "reload_failed", "{why}; running groups continue");
             self.unreadable = Some(why);
         }
     }

@@ -45,7 +45,7 @@ impl StoreWatcher {
             starter.start(failed);
         }
         for id in back {
-            info!(group = %id, "the store of group {id} answers, and the group is opened again");
+            info!(group = %id, "the database of group {id} answers, and the group is opened again");
             starter.reopen(id);
         }
     }

@@ -66,7 +66,7 @@ impl Failure {
             Self::Driver(error) => of_driver(address, &error),
             Self::Write(code, message) => of_server(address, code, &message),
             Self::Malformed => StoreError::Refused(format!(
-                "the store at {address} has a malformed document; restore it from a backup"
+                "the database at {address} has a malformed document; restore it from a backup"
             )),
             Self::Explained(error) => error,
         }
@@ -91,15 +91,15 @@ fn of_driver(address: &str, error: &Error) -> StoreError {
                 None => rules::unreachable(address, "no primary answers"),
             }
         }
-        ErrorKind::IncompatibleServer { message, .. } => {
-            StoreError::Refused(format!("the store at {address} is too old: {message}; use MongoDB 8"))
-        }
+        ErrorKind::IncompatibleServer { message, .. } => StoreError::Refused(format!(
+            "the database at {address} is too old: {message}; use MongoDB 8"
+        )),
         other => rules::unreachable(address, other),
     }
 }
 
 fn of_server(address: &str, code: i32, message: &str) -> StoreError {
-    let refused = |fault, remedy| StoreError::Refused(format!("the store at {address} {fault}; {remedy}"));
+    let refused = |fault, remedy| StoreError::Refused(format!("the database at {address} {fault}; {remedy}"));
     match code {
         AUTHENTICATION_FAILED => rules::wrong_password(address),
         // The server's message is omitted, because it repeats the whole command.

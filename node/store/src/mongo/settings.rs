@@ -15,7 +15,7 @@ pub(super) async fn hello(connection: &Connection) -> Result<RawDocumentBuf, Fai
         return Ok(hello);
     }
     Err(Failure::Explained(StoreError::Refused(format!(
-        "the store at {} is a standalone MongoDB, which has no transactions; start it with --replSet and run rs.initiate(), \
+        "the database at {} is a standalone MongoDB, which has no transactions; start it with --replSet and run rs.initiate(), \
          for which one member is enough",
         connection.address
     ))))

@@ -30,7 +30,7 @@ pub(super) fn explain(address: &str, error: &Error) -> StoreError {
         rules::tls_failed(address, cause)
     } else if kind.contains("authentication") || kind.contains("configuration") {
         StoreError::Refused(format!(
-            "the node cannot log in to the store at {address}: {cause}; correct the connection's uri"
+            "the node cannot log in to the database at {address}: {cause}; correct the connection's uri"
         ))
     } else {
         rules::unreachable(address, cause)
@@ -39,7 +39,7 @@ pub(super) fn explain(address: &str, error: &Error) -> StoreError {
 
 /// Converts a server error according to its SQLSTATE code (see the appendix "Error Codes" of the PostgreSQL manual).
 fn of_server(address: &str, code: &SqlState, message: &str) -> StoreError {
-    let refused = |remedy| StoreError::Refused(format!("the store at {address} says: {message}; {remedy}"));
+    let refused = |remedy| StoreError::Refused(format!("the database at {address} says: {message}; {remedy}"));
     match code.code() {
         "53100" => rules::full(address),
         "28P01" => rules::wrong_password(address),

@@ -147,7 +147,7 @@ impl Store for Postgres {
             match created {
                 Err(error) if error.code() == Some(&SqlState::DUPLICATE_SCHEMA) && !connection.is_created => {
                     Err(StoreError::Refused(format!(
-                        "the database at {} has a schema {} or group_{} that is no store; give the node an empty database",
+                        "the database at {} has a schema {} or group_{} that does not hold a ledger; give the node an empty database",
                         connection.address, self.schema, self.group
                     )))
                 }

@@ -91,7 +91,7 @@ impl<'a> Case<'a> {
             Reader::Takeover | Reader::DatabaseAhead => self.run_node(&self.forge_database(), refusal, || ()),
             Reader::VerifyStore => {
                 self.forge_database();
-                self.run_command(&["verify-store"], "group 1: the store differs", refusal);
+                self.run_command(&["verify-store"], "group 1: the database differs", refusal);
             }
         }
         let expected = match (self.reader, self.forgery) {
@@ -222,6 +222,6 @@ impl<'a> Case<'a> {
             let (key, value) = forged.unwrap();
             server.set_row(&name, 1, column, &key, &value).unwrap();
         }
-        format!("the store at 127.0.0.1:{} is refused", server.port())
+        format!("the database at 127.0.0.1:{} is refused", server.port())
     }
 }

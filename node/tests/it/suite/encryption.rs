@@ -149,7 +149,12 @@ fn node_waits_for_its_key_and_follows_a_rotation() {
     node.until("ready", |node| node.page("/readyz") == "ready\n");
     drop(node);
     folder.replace("config.ini", "[storage_security]\nenable=true", "");
-    assert!(folder.start().line.contains("it is encrypted, and the node is not"));
+    assert!(
+        folder
+            .start()
+            .line
+            .contains("it is encrypted, but encryption is off for this node")
+    );
 }
 
 /// A group of two needs every vote of both, and would stop for good if this cost a vote log.

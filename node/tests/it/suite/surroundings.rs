@@ -94,7 +94,7 @@ pub(crate) fn program_on(folder: &Folder, place: &str, options: &str) -> Option<
 #[test]
 fn a_full_disk_and_a_read_only_one_halt_the_group_and_say_so() {
     for (options, words) in [
-        ("size=16k", ["the disk is full", "free space, and the group goes on"]),
+        ("size=16k", ["the disk is full", "free space, and the group resumes"]),
         ("ro", ["Read-only file system", "right to write there"]),
     ] {
         let folder = Folder::new();

@@ -47,11 +47,11 @@ pub enum Conflict {
     )]
     ExpiryWithinStep { seconds: u32, step_ms: u64 },
     #[error(
-        "p2p.max_nodes_limit is {places} and {} has {others} other sealers, each of which this sealer must reach; set the limit to \
+        "p2p.max_nodes_limit is {peer_limit} and {} has {others} other sealers, each of which this sealer must reach; set the limit to \
          {others} or more", if *is_genesis { "the group's genesis" } else { "the group" }
     )]
-    TooFewPlaces {
-        places: u32,
+    PeerLimitTooLow {
+        peer_limit: u32,
         others: usize,
         is_genesis: bool,
     },
@@ -100,13 +100,13 @@ impl ChainSettings {
 
     /// The first conflict of the member `own`'s `config.ini` with the chain.
     pub fn check_node(&self, config: &NodeConfig, own: &NodeId) -> Result<(), Conflict> {
-        let places = config.p2p.max_nodes;
+        let peer_limit = config.p2p.max_nodes;
         let others = self.sealers.len().saturating_sub(1);
         let response_bytes = config.rpc.max_response_bytes;
         let block_bytes = self.block_bytes;
-        if (places as usize) < others && self.sealers.contains(own) {
-            Err(Conflict::TooFewPlaces {
-                places,
+        if (peer_limit as usize) < others && self.sealers.contains(own) {
+            Err(Conflict::PeerLimitTooLow {
+                peer_limit,
                 others,
                 is_genesis: self.is_genesis,
             })
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn node_needs_places_for_its_fellows_and_room_for_a_block() {
+    fn node_needs_connections_for_the_other_sealers_and_room_for_a_block() {
         let [sealer, observer] = [0, 200].map(|byte| NodeId::new([byte; 64]));
         let mut config = NodeConfig::default();
         assert_eq!(chain(101).check_node(&config, &sealer), Ok(()));

@@ -55,7 +55,7 @@ impl Display for StoreRestored {
         let Self { object, before, now } = self;
         write!(
             f,
-            "the API server's store was restored from a backup: {object} had version {before} and has {now} again"
+            "the API server's storage was restored from a backup: {object} had version {before} and has {now} again"
         )
     }
 }

@@ -272,7 +272,7 @@ impl<K: WatchedResource> Reflector<K> {
                 }
             }
             Err(error) => {
-                warn!(?kind, "a watch was interrupted and goes on: {error}");
+                warn!(?kind, "a watch was interrupted and resumes: {error}");
                 // A namespace that was deleted has lost the operator's Role. The others do not wait for it.
                 if self.scope.is_some() && is_forbidden(error) {
                     self.set_forbidden(true);

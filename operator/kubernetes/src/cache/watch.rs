@@ -241,7 +241,7 @@ impl WatchBuilder {
                         unlisted.keys().for_each(|name| set(name, ObservedMachine::default()))
                     }
                     Ok(watcher::Event::Delete(machine)) => set(&machine.name_any(), ObservedMachine::default()),
-                    Err(error) => warn!("the watch over machines was interrupted and goes on: {error}"),
+                    Err(error) => warn!("the watch over machines was interrupted and resumes: {error}"),
                 }
             }
         });

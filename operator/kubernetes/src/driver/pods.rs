@@ -89,7 +89,7 @@ pub(super) async fn abandon(reconciliation: &Reconciliation<'_>, snapshot: &Name
         }
         match context.writer.abandon_pod(namespace, entry).await {
             Ok(()) => {
-                let why = "its machine has not ended its pod in time; the next pod takes the store over";
+                let why = "its machine has not terminated its pod in time; the node fails over to a new pod, which takes over the database";
                 announce(reconciliation, snapshot, &node, why.to_owned()).await;
             }
             Err(error) => {

@@ -347,7 +347,7 @@ impl Planner<'_> {
         let nodes: Vec<_> = nodes.take(NODES_MAX).collect();
         let Some((_, first)) = nodes.first() else {
             let text = format!(
-                "Agency {agency} has no node in Group {name}, and an agent believes only its own; add one, as an observer if need be (spec.agreed.members)"
+                "Agency {agency} has no node in Group {name}, and an agent trusts only its own agency's nodes; add one, as an observer if need be (spec.agreed.members)"
             );
             return Err(Hold::pending(Reason::DependencyNotReady, text));
         };

@@ -27,8 +27,12 @@ pub(crate) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
     let config = parse_group_config(FIELD, &text).map_err(|error| refusal(FIELD, error))?;
     // An external database must be declared on the Node, so that the operator can plan its Secret and volume.
     if config.storage != StorageEngine::RocksDb || !config.store.connection.is_empty() || config.store.restored != 0 {
-        let found = "a store in storage.type, storage.connection or storage.restored";
-        return Err(Hold::field(FIELD, found, "a store in spec.storage of each Node"));
+        let found = "an external database in storage.type, storage.connection or storage.restored";
+        return Err(Hold::field(
+            FIELD,
+            found,
+            "an external database in spec.storage of each Node",
+        ));
     }
     Ok(config)
 }

@@ -38,7 +38,7 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
         // not answer may have moved any group.
         if is_superseded || phase.is_some_and(|phase| phase != StorePhase::MovedOut) {
             return refuse(
-                "spec.storage.connection is missing, but the store may have ledgers that the disk lacks. Set engine: RocksDB, and keep the connection \
+                "spec.storage.connection is missing, but the database may have ledgers that the disk lacks. Set engine: RocksDB, and keep the connection \
                  until status.store.phase is MovedOut. If the server has never answered, see \
                  docs/operations/storage-on-kubernetes.md#give-up-a-store-that-never-answered"
                     .to_owned(),

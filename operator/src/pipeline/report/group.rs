@@ -180,7 +180,7 @@ impl StatusContext<'_> {
         );
         if let Some((machine, nodes)) = overloaded_machine {
             text.push_str(&format!(
-                "; machine {machine} has {}: one machine lost stops the group",
+                "; machine {machine} has {}: the loss of one machine stops the group",
                 nodes.join(", ")
             ));
         }
@@ -454,7 +454,7 @@ fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
         Some(_) => "is another document",
     };
     let text = format!(
-        "spec.recovery {state}: the chain went on by recovery {} in block {}, and a new node or one with a new disk stops before that \
+        "spec.recovery {state}: the chain resumed with recovery {} in block {}, and a new node or one with a new disk stops before that \
          block. Put the output of the command recover {} --recorded there",
         newest.digest, newest.height, group.group.name
     );

@@ -134,7 +134,7 @@ impl StatusContext<'_> {
         }
         let found = self.snapshot.nodes.get(name);
         if self.suspended.contains(name) {
-            let stopping = Obstacle::new(Reason::Progressing, "it is suspended, and its process is ending");
+            let stopping = Obstacle::new(Reason::Progressing, "it is suspended, and its process is stopping");
             return found.map_or(Progress::Ready, |_| Progress::Reconciling(stopping));
         }
         let state = found.map(|node| node.state);
@@ -195,7 +195,7 @@ impl StatusContext<'_> {
     fn crash_loop(&self, name: &NodeName) -> Option<ConditionUpdate> {
         let run = self.ctx.observed.runs.get(name).filter(|run| run.is_looping)?;
         let text = format!(
-            "its container keeps ending: {}; kubectl logs --previous {name}-0 says why",
+            "its container keeps crashing: {}; kubectl logs --previous {name}-0 says why",
             run.ended.as_ref()?
         );
         Some(ConditionUpdate::new(

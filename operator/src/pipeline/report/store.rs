@@ -37,9 +37,12 @@ impl StatusContext<'_> {
             let (reason, text) = match store.state {
                 StoreState::Unreachable => (
                     Reason::StoreUnavailable,
-                    format!("the store at {address} is unavailable"),
+                    format!("the database at {address} is unavailable"),
                 ),
-                StoreState::Refused => (Reason::StoreRefused, format!("the store at {address} cannot be used")),
+                StoreState::Refused => (
+                    Reason::StoreRefused,
+                    format!("the database at {address} cannot be used"),
+                ),
                 StoreState::TakingOver => (
                     Reason::TakingOver,
                     format!("it copies the latest state from {address}{}", percent(store)),
@@ -67,7 +70,7 @@ impl StatusContext<'_> {
             format!("stop this one, move its data/group{group} away and start it")
         };
         let text = format!(
-            "group {group}: another process with this node's key has claimed the store at {address}. If this one is to go on, end the other, then {remedy}"
+            "group {group}: another process with this node's key has claimed the database at {address}. If this one is to continue, end the other, then {remedy}"
         );
         Obstacle::new(Reason::Fenced, text)
     }
@@ -76,8 +79,8 @@ impl StatusContext<'_> {
     /// progress. The node copies each ledger before it starts that group.
     pub(super) fn move_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Option<Progress> {
         let (state, text) = match node.as_ref().ok()?.own.as_ref()?.store?.phase {
-            StorePhase::MovingIn => (StoreState::MovingIn, "its ledgers move into the store"),
-            StorePhase::MovingOut => (StoreState::MovingOut, "its ledgers move out of the store"),
+            StorePhase::MovingIn => (StoreState::MovingIn, "its ledgers move into the database"),
+            StorePhase::MovingOut => (StoreState::MovingOut, "its ledgers move out of the database"),
             StorePhase::Stored | StorePhase::MovedOut => return None,
         };
         let moving = self.stores_of(name).filter(|(_, store)| store.state == state);
@@ -97,7 +100,7 @@ impl StatusContext<'_> {
     /// unused. The operator removes neither by itself.
     pub(super) fn store_note(&self, name: &NodeName, store: Option<NodeStoreStatus>) -> Option<String> {
         if store?.phase == StorePhase::MovedOut {
-            return Some("its ledgers have left the store: remove spec.storage.connection".to_owned());
+            return Some("its ledgers have left the database: remove spec.storage.connection".to_owned());
         }
         let namespace = &self.ctx.manifests.namespace;
         let is_superseded = self.ctx.observed.superseded.contains(name);
@@ -123,7 +126,7 @@ impl StatusContext<'_> {
         nodes.sort_unstable();
         let nodes = abridge_list(nodes.into_iter()).join(", ");
         Some(format!(
-            "the store at {address} has {nodes}: one store lost stops the group"
+            "the database at {address} has {nodes}: the loss of one database stops the group"
         ))
     }
 }

@@ -67,10 +67,10 @@ impl<'a> Budget<'a> {
         let count = group.sealers.len();
         let why = match group.pause_until {
             None => format!(
-                "group {name} of {count} sealers tolerates no fault; set spec.local.pauseUntil on it to let it stand still until then"
+                "group {name} of {count} sealers tolerates no fault; set spec.local.pauseUntil on it to let it stall until then"
             ),
             Some(until) => format!(
-                "group {name} of {count} sealers tolerates no fault and its announced pause ended at {until}; set a later spec.local.pauseUntil on it"
+                "group {name} of {count} sealers tolerates no fault and its announced pause expired at {until}; set a later spec.local.pauseUntil on it"
             ),
         };
         Some((Rule::AnnouncedPauseOnly, why))
@@ -178,7 +178,7 @@ impl<'a> Budget<'a> {
             })
             .collect();
         let why = format!(
-            "group {name} needs {} live sealers and would have {} without {node}; bring back {}, or set spec.local.pauseUntil on the group to let it stand still",
+            "group {name} needs {} live sealers and would have {} without {node}; bring back {}, or set spec.local.pauseUntil on the group to let it stall",
             group.quorum(),
             remaining(group),
             down.join(", ")

@@ -84,7 +84,7 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
             snapshot.suspended.contains(*name) && last == to && (is_untried || since.is_none_or(is_recent))
         })?;
         let why = format!(
-            "{other} was suspended with {to}, which may have ended there; remove its spec.suspend to try again, or go back to {from}"
+            "{other} was suspended with {to}, which may have crashed there; remove its spec.suspend to try again, or go back to {from}"
         );
         return Some((Rule::UpgradeStopped, why));
     };
@@ -94,12 +94,12 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
         )
     } else {
         format!(
-            "read althing logs {other}, then put the former program back and run althing up, or go on with --canary-seconds 0"
+            "read althing logs {other}, then put the former program back and run althing up, or continue with --canary-seconds 0"
         )
     };
     Some((
         Rule::UpgradeStopped,
-        format!("{to} has ended on {other} ({ended}); {remedy}"),
+        format!("{to} has crashed on {other} ({ended}); {remedy}"),
     ))
 }
 
@@ -127,7 +127,7 @@ pub(super) fn under_way(snapshot: &NamespaceSnapshot, node: &NodeName, now: Time
         None => format!("for {:#} from its start", snapshot.canary_period),
     };
     let why = format!(
-        "{} runs on the canary {first} {until}; the others follow unless it ends there",
+        "{} runs on the canary {first} {until}; the others follow unless it crashes there",
         upgrade.to
     );
     Some((Rule::NewImageProvenFirst, why))

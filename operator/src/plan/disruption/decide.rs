@@ -81,7 +81,7 @@ impl Turn {
                 return blocked(Rule::OneAtATime, may_be_evicted(other));
             }
             Self::Granted(other, _) => {
-                let why = format!("it is the turn of {other}; {node} follows when {other} is in sync again");
+                let why = format!("the rolling restart is at {other}; {node} follows when {other} is in sync again");
                 return blocked(Rule::OneAtATime, why);
             }
             Self::Reserved(other) if is_drain => {

@@ -160,7 +160,7 @@ fn short_lease_is_released_when_another_agency_is_in_line() {
         world.block(5_000, |_| true);
     }
     let why = waits(&world.turn(0, 0, 9).0, 0);
-    assert!(why.contains("agency-1 is the first in line"), "{why}");
+    assert!(why.contains("agency-1 is first in the queue"), "{why}");
     world.lease(1, 3);
     assert_eq!(verdict(&world.turn(1, 0, 9).0, 3), Ok(()));
 }

@@ -183,8 +183,7 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
     };
     let plan = prove(&mut fixture, &[("node-0", 2), ("node-2", 2), ("node-3", 1)]);
     assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::Approved]));
-    let why =
-        "it waits for sealers: node-3 supports only up to 1 and needs an upgrade; node-1 has no current proof of life";
+    let why = "it waits for sealers: node-3 supports only up to 1 and needs an upgrade; node-1 has no current liveness attestation";
     assert_eq!(status(&plan).facts.changes[0].blocked_by.as_deref(), Some(why));
     assert!(in_sync(&plan).2.contains(why));
     let plan = prove(&mut fixture, &[("node-1", 2), ("node-3", 2)]);

@@ -148,7 +148,7 @@ fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
             "weight 1 signed it, 2 are needed",
             "TooLittleWeight found=1 needed=2",
         ),
-        (other_parent, "goes on from block 40", "WrongBlock"),
+        (other_parent, "continues from block 40", "WrongBlock"),
         (
             bad_signature,
             "signature 1 of the recovery is invalid",

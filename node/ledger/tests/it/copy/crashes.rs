@@ -68,7 +68,7 @@ fn crash_and_compare(prepare: impl Fn() -> Machine, end: StoreState, reference: 
         );
         if end == StoreState::MovedOut {
             assert!(of_chain(machine.disk_rows()) == rows, "point {point}");
-            machine.successor().refuses("has moved out of this store");
+            machine.successor().refuses("has moved out of this database");
         } else {
             assert!(of_chain(machine.store_rows()) == rows, "point {point}");
             assert_eq!(machine.successor().start().unwrap().height(), LAST);
@@ -250,7 +250,7 @@ fn outdated_votes_of_a_store_that_was_left_never_count_again() {
     };
     after_each_crash_of_a_start(prepare, |machine| match machine.successor().start() {
         Ok(successor) => assert_eq!(successor.records, []),
-        Err(error) => assert!(error.to_string().contains("has moved out of this store"), "{error}"),
+        Err(error) => assert!(error.to_string().contains("has moved out of this database"), "{error}"),
     });
 }
 

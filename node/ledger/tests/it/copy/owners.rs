@@ -204,14 +204,14 @@ fn foreign_or_rival_ledger_is_refused_before_any_claim() {
         change(&mut other);
         other
     };
-    changed(|it| it.node = node(2)).refuses("the store belongs to nodeID");
-    changed(|it| it.genesis.chain_id += 1).refuses("the store belongs to chain id");
-    changed(|it| it.genesis.gas_limit += 1).refuses("the store belongs to genesis hash");
+    changed(|it| it.node = node(2)).refuses("the database belongs to nodeID");
+    changed(|it| it.genesis.chain_id += 1).refuses("the database belongs to chain id");
+    changed(|it| it.genesis.gas_limit += 1).refuses("the database belongs to genesis hash");
     let mut rival = owner.successor().at(Setting::RocksDb, 5);
     rival.setting = Setting::Store;
     rival.refuses("each hold a ledger");
     owner.setting = Setting::RocksDb;
-    owner.refuses("only a copy of a store");
+    owner.refuses("only a copy of an external database");
     assert!(*owner.store.contents.lock() == before);
 }
 

@@ -54,7 +54,7 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
     let what = if lease.granted { "has" } else { "waits for" };
     format!(
         "group {group} allows one disruption at a time, and {other} {what} its lease ({holder}, until {until} at most, {:?}); \
-         {node} follows when it is given back or ends",
+         {node} follows when it is given back or expires",
         lease.reason
     )
 }
@@ -68,7 +68,7 @@ pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node:
     }
     let first = governance.line().next().unwrap_or_default();
     format!(
-        "group {group} allows one disruption at a time, and {} is the first in line for its lease; {node} follows in its turn",
+        "group {group} allows one disruption at a time, and {} is first in the queue for its lease; {node} follows later",
         context.names.agency(&first)
     )
 }
@@ -88,7 +88,10 @@ pub(super) fn not_granted(
     let missing = others.filter(|id| !live.contains(*id));
     let missing: Vec<_> = missing.map(|id| name_of(context, id)).collect();
     let remedy = if shared.proofs_are_due(lease) && !missing.is_empty() {
-        format!("bring back {}, which sent no proof within a minute", missing.join(", "))
+        format!(
+            "bring back {}, which sent no liveness attestation within a minute",
+            missing.join(", ")
+        )
     } else {
         "their nodes do so by themselves every ten seconds".to_owned()
     };
