@@ -4,8 +4,9 @@
 use crate::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 
 /// The severity of a condition that is not healthy. More severe values sort first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Concern {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
     /// Something does not work or is blocked.
     Problem,
     /// The object works, but is at risk or cannot be fully observed.
@@ -25,7 +26,7 @@ impl ConditionType {
 impl Condition {
     /// Returns the severity of the condition, or `None` if it is healthy. An external node is not observed from this
     /// namespace, so its unknown conditions count as healthy.
-    pub fn concern(&self, is_external: bool) -> Option<Concern> {
+    pub fn severity(&self, is_external: bool) -> Option<Severity> {
         use Reason::{NoFaultTolerated, PartlyApplied, SealersDown, SealersShareMachine, SealersShareStore};
         // A suspension is not a fault. If it is blocked, `RestartPending` shows that.
         if self.kind == ConditionType::Suspended || self.reason == Reason::Suspended {
@@ -36,18 +37,18 @@ impl Condition {
                 self.reason,
                 PartlyApplied | SealersDown | SealersShareMachine | SealersShareStore
             );
-            return has_remark.then_some(Concern::Warning);
+            return has_remark.then_some(Severity::Warning);
         }
         match (self.kind, self.status) {
-            (ConditionType::Ready | ConditionType::Stalled, _) => Some(Concern::Problem),
-            (_, ConditionStatus::Unknown) => (!is_external).then_some(Concern::Warning),
+            (ConditionType::Ready | ConditionType::Stalled, _) => Some(Severity::Problem),
+            (_, ConditionStatus::Unknown) => (!is_external).then_some(Severity::Warning),
             // Unless `Ready` is false too, `Reconciling` means only that votes are pending.
             (ConditionType::Reconciling | ConditionType::WellKnownKey | ConditionType::Disturbed, _) => {
-                Some(Concern::Warning)
+                Some(Severity::Warning)
             }
             // A group may deliberately be too small to tolerate a fault.
-            (ConditionType::QuorumAtRisk, _) if self.reason == NoFaultTolerated => Some(Concern::Warning),
-            _ => Some(Concern::Problem),
+            (ConditionType::QuorumAtRisk, _) if self.reason == NoFaultTolerated => Some(Severity::Warning),
+            _ => Some(Severity::Problem),
         }
     }
 }
@@ -55,12 +56,12 @@ impl Condition {
 impl ObjectStatus {
     /// Returns the object's unhealthy conditions with their severities, the most severe first. Conditions that repeat
     /// an earlier message are omitted.
-    pub fn concerns(&self, is_external: bool) -> Vec<(Concern, &Condition)> {
+    pub fn unhealthy_conditions(&self, is_external: bool) -> Vec<(Severity, &Condition)> {
         let conditions = self.conditions.iter();
         let mut all: Vec<_> = conditions
-            .filter_map(|it| Some((it.concern(is_external)?, it)))
+            .filter_map(|it| Some((it.severity(is_external)?, it)))
             .collect();
-        all.sort_by_key(|(concern, it)| (*concern, it.kind != ConditionType::Stalled));
+        all.sort_by_key(|(severity, it)| (*severity, it.kind != ConditionType::Stalled));
         let mut messages = std::collections::BTreeSet::new();
         all.retain(|(_, it)| messages.insert(&it.message));
         all

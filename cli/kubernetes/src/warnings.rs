@@ -6,7 +6,7 @@ use althing_kubernetes::leader::LEASE;
 use althing_kubernetes::namespace_claim;
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::Namespace;
-use althing_operator::severity::Concern;
+use althing_operator::severity::Severity;
 use althing_operator::status::{Condition, ConditionStatus, ObjectRef};
 use althing_types::text::printable;
 use jiff::{SignedDuration, Timestamp};
@@ -136,20 +136,22 @@ fn contradictions(manifests: &NamespaceManifests, reports: &Answers) -> Option<V
 }
 
 /// The conditions of an object that are not well, the gravest first.
-pub(crate) fn concerns(manifests: &NamespaceManifests, object: &ObjectRef) -> Vec<(Concern, Condition)> {
+pub(crate) fn unhealthy_conditions(manifests: &NamespaceManifests, object: &ObjectRef) -> Vec<(Severity, Condition)> {
     let is_external = manifests.get(object).is_some_and(|it| it.is_external());
     let status = status::read(manifests, object);
-    let all = status.iter().flat_map(|status| status.concerns(is_external));
-    all.map(|(concern, condition)| (concern, condition.clone())).collect()
+    let all = status
+        .iter()
+        .flat_map(|status| status.unhealthy_conditions(is_external));
+    all.map(|(severity, condition)| (severity, condition.clone())).collect()
 }
 
 /// The warnings among the conditions. `why` explains an object that has a problem, so only its lasting remarks are here.
 pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition)> {
     let of_object = |(object, _): (ObjectRef, _)| {
-        let mut all = concerns(manifests, &object);
-        let has_problem = all.iter().any(|(concern, _)| *concern == Concern::Problem);
-        all.retain(|(concern, it)| {
-            *concern == Concern::Warning && !(has_problem && it.status == ConditionStatus::Unknown)
+        let mut all = unhealthy_conditions(manifests, &object);
+        let has_problem = all.iter().any(|(severity, _)| *severity == Severity::Problem);
+        all.retain(|(severity, it)| {
+            *severity == Severity::Warning && !(has_problem && it.status == ConditionStatus::Unknown)
         });
         all.into_iter().map(move |(_, condition)| (object.clone(), condition))
     };

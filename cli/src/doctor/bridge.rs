@@ -99,9 +99,9 @@ fn differences<'a>(place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Ite
 
 #[cfg(test)]
 mod tests {
-    use super::super::Severity::{Problem, Warning};
     use super::*;
     use crate::status::bridge::tests::scene;
+    use althing_operator::severity::Severity::{Problem, Warning};
 
     #[test]
     fn suspension_is_a_finding_only_below_the_threshold() {

@@ -27,7 +27,7 @@ pub(super) fn examine(scene: &NamespaceStatus, statuses: &[ObjectStatus], found:
     let mut findings = vec![];
     for status in statuses {
         let is_external = status.facts.source.is_some() && matches!(status.object, ObjectRef::Node(_));
-        for (_, condition) in status.concerns(is_external) {
+        for (_, condition) in status.unhealthy_conditions(is_external) {
             let is_told = |it: &Finding| it.location == status.object.to_string() && it.why == condition.message;
             let is_stalled = condition.kind == ConditionType::Stalled;
             if found.iter().any(is_told) || !is_stalled && is_outdated(scene, status, condition) {
@@ -128,9 +128,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::doctor::Severity;
     use crate::status::tests::{node, scene};
     use crate::testing::variants;
+    use althing_operator::severity::Severity;
 
     #[test]
     fn every_unwell_condition_is_a_finding_or_measured_anew() {

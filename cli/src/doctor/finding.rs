@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use althing_operator::severity::Severity;
 use serde::Serialize;
 
 use super::symptom::Symptom;
@@ -10,16 +11,6 @@ use crate::terminal::wrap::{field, wrap};
 
 /// The command that mends most problems of this machine.
 pub(super) const UP: &str = "althing up";
-
-/// How bad it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Severity {
-    /// Something does not work.
-    Problem,
-    /// Something will not work soon, or is odd.
-    Warning,
-}
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

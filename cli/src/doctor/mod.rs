@@ -28,9 +28,10 @@ mod undeclared;
 use std::io::{IsTerminal, stdout};
 
 use althing_local_edge::LocalView;
+use althing_operator::severity::Severity;
 use futures::future::try_join_all;
 
-pub use finding::{Finding, Severity};
+pub use finding::Finding;
 pub(crate) use local::examine_local;
 pub use remote::examine_remote;
 pub use symptom::Symptom;

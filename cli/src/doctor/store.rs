@@ -125,9 +125,9 @@ fn shared(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Severity;
     use super::*;
     use crate::status::tests::{first_group, node, observation};
+    use althing_operator::severity::Severity;
 
     /// Four sealers and the observer `c`, of which some have a store on a server.
     fn findings(stores: &[(&str, &str, StoreState)]) -> Vec<Finding> {

@@ -1,8 +1,9 @@
 //! The findings of `doctor`, and the parts of a scene that could not be read.
 
 use althing_bridge_types::Cause;
-use althing_cli::doctor::{Finding, Severity, Symptom};
+use althing_cli::doctor::{Finding, Symptom};
 use althing_cli::status::Gap;
+use althing_operator::severity::Severity;
 use maud::{Markup, html};
 
 use crate::context::Context;

@@ -18,7 +18,7 @@ use super::evidence::RelatedObjects;
 use super::subject::{Subject, state_of};
 use crate::snapshot::{NamespaceSnapshot, Presence};
 use crate::state::{ObjectState, Phase};
-use crate::warnings::concerns;
+use crate::warnings::unhealthy_conditions;
 
 /// Whether something is in the way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -109,12 +109,16 @@ fn verdict(state: &ObjectState) -> Verdict {
 
 /// One line for an object without a problem, with its warnings.
 fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String {
-    let warnings = concerns(manifests, subject).into_iter().map(|(_, it)| match it.reason {
-        Reason::NoFaultTolerated => "it tolerates no fault: blocks wait while one sealer is away, and its sealers are \
+    let warnings = unhealthy_conditions(manifests, subject)
+        .into_iter()
+        .map(|(_, it)| match it.reason {
+            Reason::NoFaultTolerated => {
+                "it tolerates no fault: blocks wait while one sealer is away, and its sealers are \
             restarted only in a pause that spec.local.pauseUntil announces"
-            .to_owned(),
-        _ => it.message,
-    });
+                    .to_owned()
+            }
+            _ => it.message,
+        });
     let warnings: Vec<_> = warnings.collect();
     match subject {
         _ if !warnings.is_empty() => format!("ready; {}", warnings.join("; ")),

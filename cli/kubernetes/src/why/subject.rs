@@ -2,14 +2,14 @@
 
 use althing_crds::Kind;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::severity::Concern;
+use althing_operator::severity::Severity;
 use althing_operator::status::ObjectRef;
 use anyhow::bail;
 
 use crate::snapshot::NamespaceSnapshot;
 use crate::state::{ObjectState, state};
 use crate::target::Scope;
-use crate::warnings::concerns;
+use crate::warnings::unhealthy_conditions;
 
 /// One object of a namespace.
 pub(crate) type Subject = ObjectRef;
@@ -24,9 +24,9 @@ pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Opt
     let it = manifests.get(subject)?;
     let found = state(it.metadata().generation, it.observed_generation(), it.conditions());
     // An object may be usable and in sync, and still have a problem.
-    let worst = concerns(manifests, subject).into_iter().next();
+    let worst = unhealthy_conditions(manifests, subject).into_iter().next();
     Some(
-        match worst.filter(|(concern, _)| *concern == Concern::Problem && found.is_ready()) {
+        match worst.filter(|(severity, _)| *severity == Severity::Problem && found.is_ready()) {
             Some((_, condition)) => ObjectState::at_risk(condition),
             None => found,
         },
