@@ -7,8 +7,8 @@ use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 
-use crate::args::GlobalArgs;
-use crate::store::{Machine, MachineArgs, Scratch, StoreBackend, run_on_nodes};
+use crate::backend::Backend;
+use crate::store::{Scratch, nodes_with, run_on_nodes};
 use crate::terminal::output::Format;
 use crate::terminal::paint::Style;
 
@@ -66,7 +66,7 @@ pub enum Command {
 }
 
 /// Returns whether all went well.
-pub async fn run(backend: &impl StoreBackend, command: &Command, format: Format) -> anyhow::Result<bool> {
+pub async fn run(backend: &dyn Backend, command: &Command, format: Format) -> anyhow::Result<bool> {
     let (ledgers, doing, action, options) = match command {
         Command::Now { ledgers, full } => (ledgers, "backing up", "now", vec![full.then(|| "--full".to_owned())]),
         Command::List { ledgers, source } => (ledgers, "listing the backups of", "list", vec![source.argument()]),
@@ -84,8 +84,8 @@ pub async fn run(backend: &impl StoreBackend, command: &Command, format: Format)
 }
 
 impl Ledgers {
-    fn select(&self, backend: &impl StoreBackend) -> anyhow::Result<Vec<NodeName>> {
-        let all = backend.nodes_with_backups()?;
+    fn select(&self, backend: &dyn Backend) -> anyhow::Result<Vec<NodeName>> {
+        let all = nodes_with(backend, |it| it.has_backups)?;
         ensure!(
             !all.is_empty(),
             "no node has backups; spec.backup gives it a target (docs/operations/ledger-backups.md)"
@@ -108,25 +108,17 @@ impl Ledgers {
     }
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct BackupOptions {
-    #[command(subcommand)]
-    command: Option<Command>,
-    #[command(flatten)]
-    machine: MachineArgs,
-}
-
-pub(crate) async fn backup(global: &GlobalArgs, options: &BackupOptions) -> anyhow::Result<bool> {
-    let now = Command::Now {
-        ledgers: Ledgers::default(),
-        full: false,
-    };
-    let machine = Machine::open(global, &options.machine)?;
-    run(&machine, options.command.as_ref().unwrap_or(&now), global.output).await
+impl Default for Command {
+    fn default() -> Self {
+        Self::Now {
+            ledgers: Ledgers::default(),
+            full: false,
+        }
+    }
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct RestoreOptions {
+pub struct RestoreOptions {
     /// The stopped nodes
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<String>,
@@ -138,26 +130,17 @@ pub(crate) struct RestoreOptions {
     height: Option<u64>,
     #[command(flatten)]
     source: Source,
-    #[command(flatten)]
-    machine: MachineArgs,
 }
 
-pub(crate) async fn restore(global: &GlobalArgs, options: &RestoreOptions) -> anyhow::Result<bool> {
-    let machine = Machine::open(global, &options.machine)?;
+/// Replaces the ledgers of stopped nodes with their backups, and returns whether all were restored.
+pub async fn restore(backend: &dyn Backend, options: &RestoreOptions, format: Format) -> anyhow::Result<bool> {
     let ledgers = Ledgers {
         nodes: options.nodes.clone(),
         group: options.group,
     };
     let height = options.height.map(|height| format!("--height={height}"));
     let arguments = ledgers.arguments("restore", vec![options.source.argument(), height]);
-    run_on_nodes(
-        &machine,
-        &ledgers.select(&machine)?,
-        arguments,
-        "restoring",
-        global.output,
-    )
-    .await
+    run_on_nodes(backend, &ledgers.select(backend)?, arguments, "restoring", format).await
 }
 
 /// The end of a line of `status` about a group.

@@ -1,25 +1,7 @@
-//! `althing logs`: the end of a node's log, and the lines that follow.
+//! The parts of `logs` that both programs share.
 
-use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
-use std::path::{Path, PathBuf};
-use std::time::Duration;
-
-use althing_local_edge::LocalView;
-use althing_operator::name::NodeName;
 use althing_types::text::is_unprintable;
-use anyhow::{Context, bail};
 use clap::Args;
-
-use crate::args::GlobalArgs;
-use crate::doctor::log::{files, written_last};
-use crate::state;
-use crate::terminal::output;
-
-/// The pause between two reads of `--follow`.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Bytes at the end of a file in which the last lines are sought.
-const TAIL_BYTES: u64 = 16 << 20;
 
 /// Arguments of `logs`, in both programs.
 #[derive(Debug, Args)]
@@ -34,106 +16,7 @@ pub struct LogsArgs {
     pub tail: u32,
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct Options {
-    #[command(flatten)]
-    logs: LogsArgs,
-    /// The namespace of the node [default: the only one]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
-}
-
-/// Also works for a node that has stopped.
-pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
-    let view = LocalView::new(&state::directory(global)?);
-    let namespace = state::namespace(&view, options.namespace.as_deref())?;
-    let layout = view.layout();
-    let node = NodeName::new(&*options.logs.node)?;
-    let folder = layout.node(&namespace, &node);
-    let captured = layout.output(&namespace, &node);
-    if !folder.is_dir() {
-        bail!("no node {node} has run in {namespace}; althing status lists the nodes");
-    }
-    let latest = written_last(&folder, &captured);
-    let mut tails: Vec<_> = files(&folder, &captured).map(Tail::at_end).collect();
-    let mut text = String::new();
-    for tail in &mut tails {
-        let read = tail.read()?;
-        if tail.file == latest {
-            text = last_lines(&read, options.logs.tail as usize);
-        }
-    }
-    while output::is_read(&printable_lines(&text))? && options.logs.follow {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        text = tails.iter_mut().map(Tail::read).collect::<anyhow::Result<_>>()?;
-    }
-    Ok(true)
-}
-
 /// A peer chooses parts of some lines, which could contain terminal escape sequences.
 pub fn printable_lines(text: &str) -> String {
     text.replace(|it: char| is_unprintable(it) && it != '\n', " ")
-}
-
-fn last_lines(text: &str, count: usize) -> String {
-    let lines: Vec<_> = text.split_inclusive('\n').collect();
-    lines[lines.len().saturating_sub(count)..].concat()
-}
-
-struct Tail {
-    file: PathBuf,
-    /// Of the first byte that was not read.
-    offset: u64,
-}
-
-impl Tail {
-    fn at_end(file: PathBuf) -> Self {
-        let offset = length(&file).saturating_sub(TAIL_BYTES);
-        Self { file, offset }
-    }
-
-    /// The whole lines that were added.
-    fn read(&mut self) -> anyhow::Result<String> {
-        let Self { file, offset } = self;
-        if !file.exists() {
-            return Ok(String::new());
-        }
-        // A file that has become shorter was rotated.
-        if length(file) < *offset {
-            *offset = 0;
-        }
-        let mut bytes = vec![];
-        let read = File::open(&*file).and_then(|mut open| {
-            open.seek(SeekFrom::Start(*offset))?;
-            open.take(TAIL_BYTES).read_to_end(&mut bytes)
-        });
-        read.with_context(|| format!("read {}", file.display()))?;
-        bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
-        *offset += bytes.len() as u64;
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
-    }
-}
-
-fn length(file: &Path) -> u64 {
-    file.metadata().map_or(0, |found| found.len())
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-
-    use super::*;
-
-    #[test]
-    fn each_whole_line_is_read_once_also_after_a_rotation() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("log");
-        fs::write(&file, "a\nb\nc").unwrap();
-        let mut tail = Tail::at_end(file.clone());
-        assert_eq!(last_lines(&tail.read().unwrap(), 1), "b\n");
-        for (content, new) in [("a\nb\ncd\n", "cd\n"), ("e\n", "e\n"), ("e\n", "")] {
-            fs::write(&file, content).unwrap();
-            assert_eq!(tail.read().unwrap(), new);
-        }
-    }
 }

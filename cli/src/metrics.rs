@@ -9,7 +9,7 @@ pub(crate) const ABSTAINING: &str = "althing_abstaining";
 /// The blocks between a node's last and the highest that a peer announced.
 pub(crate) const BEHIND: &str = "althing_blocks_behind";
 /// The height at which two blocks of a group are certified; 0 without a fork.
-pub(crate) const FORK: &str = "althing_fork_height";
+pub const FORK: &str = "althing_fork_height";
 /// Set while the node refuses `group.N.recovery`, or the recovery in a peer's next block.
 pub const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 
@@ -32,7 +32,7 @@ impl Sample {
 }
 
 /// The samples of a metric, with or without the suffix that counters get.
-pub(crate) fn named<'a>(samples: &'a [Sample], name: &'a str) -> impl Iterator<Item = &'a Sample> {
+pub fn named<'a>(samples: &'a [Sample], name: &'a str) -> impl Iterator<Item = &'a Sample> {
     samples
         .iter()
         .filter(move |sample| sample.name.strip_suffix("_total").unwrap_or(&sample.name) == name)

@@ -11,7 +11,6 @@ use althing_privacy::{Seed, group, ring};
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::{Subcommand, ValueEnum};
 
-use crate::args::GlobalArgs;
 use crate::key_file;
 use crate::terminal::output::{self, Format};
 
@@ -21,7 +20,7 @@ const GROUP_KEY: &str = "group-key";
 const CREDENTIAL: &str = "group-credential";
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+pub enum Command {
     /// Write a new secret key to a file, and print its public key
     Keygen {
         kind: KeyKind,
@@ -80,7 +79,7 @@ pub(crate) enum Command {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub(crate) enum KeyKind {
+pub enum KeyKind {
     /// For encryption, of 2,048 bits
     Paillier,
     /// For encryption, of 4,096 bits
@@ -92,9 +91,9 @@ pub(crate) enum KeyKind {
     Group,
 }
 
-pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
+pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let (name, value) = result(command)?;
-    match global.output {
+    match format {
         Format::Table => output::text(&format!("{value}\n"))?,
         Format::Json => output::json(&serde_json::json!({ name: value }))?,
     }

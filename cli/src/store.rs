@@ -1,19 +1,15 @@
 //! `althing store verify`. The node's program does the work, because only it has the ledger's code and the servers' drivers.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::path::PathBuf;
 
-use althing_local_edge::LocalView;
-use althing_operator::name::{Namespace, NodeName};
-use althing_types::backup::{KEY_FILE, SECRET_FOLDER};
-use anyhow::{Context, bail, ensure};
+use althing_operator::name::NodeName;
+use anyhow::ensure;
 use clap::{Args, Subcommand};
 use serde_json::Value;
 
-use crate::args::GlobalArgs;
+use crate::backend::{Backend, ConfiguredNode};
 use crate::terminal::output::{self, Format};
-use crate::{binary, state};
 
 /// The options of `store verify`.
 #[derive(Debug, Args)]
@@ -43,21 +39,24 @@ impl Scratch {
     }
 }
 
-/// Runs the node's program beside a node.
-pub trait StoreBackend {
-    /// The nodes that are configured with a database server.
-    fn nodes_with_store(&self) -> anyhow::Result<Vec<NodeName>>;
-
-    /// The nodes that are configured with a target for backups.
-    fn nodes_with_backups(&self) -> anyhow::Result<Vec<NodeName>>;
-
-    /// Returns whether the program succeeded, and its standard output. Its standard error is passed on as it comes.
-    fn run_node(&self, node: &NodeName, arguments: &[String]) -> impl Future<Output = anyhow::Result<(bool, String)>>;
+/// Returns the names of the configured nodes that `is_wanted` selects, including stopped ones.
+pub(crate) fn nodes_with(
+    backend: &dyn Backend,
+    is_wanted: fn(&ConfiguredNode) -> bool,
+) -> anyhow::Result<Vec<NodeName>> {
+    let nodes = backend.inventory()?.configured;
+    ensure!(
+        !nodes.is_empty(),
+        "no node has been started here; run {} -f DIR first. A node with spec.backup then restores its ledgers by itself \
+         (docs/operations/ledger-backups.md)",
+        backend.platform().apply_command()
+    );
+    Ok(nodes.into_iter().filter(is_wanted).map(|it| it.name).collect())
 }
 
 /// Verifies the stores one after the other, and returns whether all are intact.
-pub async fn verify(backend: &impl StoreBackend, args: &VerifyArgs, format: Format) -> anyhow::Result<bool> {
-    let mut nodes = backend.nodes_with_store()?;
+pub async fn verify(backend: &dyn Backend, args: &VerifyArgs, format: Format) -> anyhow::Result<bool> {
+    let mut nodes = nodes_with(backend, |it| it.has_store)?;
     ensure!(
         !nodes.is_empty(),
         "no node has a store; spec.storage.engine gives it one"
@@ -78,7 +77,7 @@ pub async fn verify(backend: &impl StoreBackend, args: &VerifyArgs, format: Form
 
 /// Runs the node's program for one node after the other, prints its reports, and returns whether all runs succeeded.
 pub(crate) async fn run_on_nodes(
-    backend: &impl StoreBackend,
+    backend: &dyn Backend,
     nodes: &[NodeName],
     mut arguments: Vec<String>,
     doing: &str,
@@ -106,86 +105,7 @@ pub(crate) async fn run_on_nodes(
 }
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+pub enum Command {
     /// Check every row of a store against the certified headers; the node may run meanwhile
-    Verify {
-        #[command(flatten)]
-        args: VerifyArgs,
-        #[command(flatten)]
-        machine: MachineArgs,
-    },
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct MachineArgs {
-    /// The namespace [default: the only one]
-    #[arg(short, long, value_name = "NAMESPACE", global = true)]
-    namespace: Option<String>,
-    /// The node's binary [default: beside this program, else on PATH]
-    #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY", global = true)]
-    node_binary: Option<PathBuf>,
-}
-
-pub(crate) async fn run(global: &GlobalArgs, Command::Verify { args, machine }: &Command) -> anyhow::Result<bool> {
-    verify(&Machine::open(global, machine)?, args, global.output).await
-}
-
-pub(crate) struct Machine {
-    local: LocalView,
-    namespace: Namespace,
-    program: PathBuf,
-}
-
-impl Machine {
-    pub(crate) fn open(global: &GlobalArgs, args: &MachineArgs) -> anyhow::Result<Self> {
-        let local = LocalView::new(&state::directory(global)?);
-        Ok(Self {
-            namespace: state::namespace(&local, args.namespace.as_deref())?,
-            program: binary::find(args.node_binary.as_deref())?,
-            local,
-        })
-    }
-
-    /// By their folders, so that stopped nodes count too.
-    fn nodes_with(&self, path: &Path) -> anyhow::Result<Vec<NodeName>> {
-        let folder = self.local.layout().nodes(&self.namespace);
-        ensure!(
-            folder.exists(),
-            "no node has been started here; run althing up -f DIR first. A node with spec.backup then restores its ledgers by itself \
-             (docs/operations/ledger-backups.md)"
-        );
-        let entries = std::fs::read_dir(&folder).with_context(|| format!("list {}", folder.display()))?;
-        let found = entries.flatten().filter(|entry| entry.path().join(path).exists());
-        let mut nodes: Vec<NodeName> = found
-            .filter_map(|entry| NodeName::new(entry.file_name().to_str()?).ok())
-            .collect();
-        nodes.sort();
-        Ok(nodes)
-    }
-}
-
-impl StoreBackend for Machine {
-    fn nodes_with_store(&self) -> anyhow::Result<Vec<NodeName>> {
-        self.nodes_with(Path::new("store"))
-    }
-
-    fn nodes_with_backups(&self) -> anyhow::Result<Vec<NodeName>> {
-        self.nodes_with(&Path::new(SECRET_FOLDER).join(KEY_FILE))
-    }
-
-    async fn run_node(&self, node: &NodeName, arguments: &[String]) -> anyhow::Result<(bool, String)> {
-        let ended = std::process::Command::new(&self.program)
-            .args(arguments)
-            .current_dir(self.local.layout().node(&self.namespace, node))
-            .stderr(Stdio::inherit())
-            .output()
-            .with_context(|| format!("start {}", self.program.display()))?;
-        if ended.status.code().is_none() {
-            bail!("the program of {node} was ended: {}", ended.status);
-        }
-        Ok((
-            ended.status.success(),
-            String::from_utf8_lossy(&ended.stdout).into_owned(),
-        ))
-    }
+    Verify(VerifyArgs),
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_bridge_types::{PORT, STATUS_PATH};
-use althing_cli::status::{Agents, Answers, BridgeState, NamespaceStatus, OwnAgent};
+use althing_cli::status::{Agents, OwnAgent};
 use althing_kubernetes::names;
 use futures::future::join_all;
 
@@ -26,11 +26,4 @@ pub(crate) async fn fetch(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patie
         }
     }
     join_all(requests).await.into_iter().collect()
-}
-
-/// The bridges of a namespace, without asking its nodes.
-pub(crate) async fn bridges(tunnels: &Tunnels, snapshot: &NamespaceSnapshot) -> Vec<BridgeState> {
-    let mut observation = reports::observation(snapshot, Answers::new());
-    observation.agents = fetch(tunnels, snapshot, reports::TIMEOUT).await;
-    NamespaceStatus::of(&observation).bridges
 }

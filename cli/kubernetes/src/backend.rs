@@ -1,53 +1,65 @@
 //! Access to a namespace of a cluster: to nodes by port-forward, and to keys through their Secrets, which are read on demand.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use althing_cli::backend::{ADMIN_TIMEOUT, AbiFile, Access, Backend, ConfiguredNode, Inventory, Pending, RunningNode};
 use althing_cli::describe_error;
 use althing_cli::doctor::Finding;
-use althing_cli::status::{AbiFile, Backend, Gap, NamespaceStatus, Observation, Pending, StatusClient, Unreachable};
-use althing_cli::vote::NamespaceIndex;
+use althing_cli::status::{Gap, NamespaceStatus, Observation, Platform, Unreachable};
 use althing_client::http::Connection;
 use althing_kubernetes::node_client::{AdminCredentials, tls_over};
 use althing_kubernetes::{names, secrets};
+use althing_operator::bundle_gossip::manifests_of;
+use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
-use althing_operator::plan::Identity;
+use althing_operator::plan::{Identity, Ports};
 use althing_operator::status::ObjectRef;
 use althing_types::genesis::parse_canonical;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, OVER_RATE, UNAUTHORIZED};
 use althing_types::{B256, Genesis};
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow};
+use futures::future::LocalBoxFuture;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource};
 use serde_json::Value;
 
-use crate::doctor;
 use crate::extras::{self, Extras};
 use crate::index::index;
 use crate::reports::{self, within};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
 use crate::tunnels::{Endpoint, Tunnels, exchange, no_answer};
+use crate::{doctor, exec};
 
 /// How long a node may take to answer a page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long it may take to change one of its groups: it waits for the requests under way.
-const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the listed objects are used for further looks.
 const SNAPSHOT_AGE_MAX: Duration = Duration::from_secs(2);
 /// The same for rights and for certificates in Secrets.
 const EXTRAS_AGE_MAX: Duration = Duration::from_secs(60);
 
+/// What a backend is used for, which determines what it reads and how long it waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// `status` and `doctor`, which read the contents of no Secret, and do without ConfigMaps that the user may not read.
+    Inspection,
+    /// Any other command.
+    Command,
+    /// The web console, which waits less than a command, and also shows certificates and the user's permissions.
+    Web,
+}
+
 /// A namespace of a cluster.
 pub(crate) struct ClusterBackend {
     client: Client,
     namespace: Namespace,
-    /// Whether it serves the web console, which waits less and shows more than a command.
-    is_for_pages: bool,
+    purpose: Purpose,
     tunnels: Tunnels,
     snapshot: Mutex<(Instant, Arc<NamespaceSnapshot>)>,
     extras: Mutex<Option<(Instant, Extras)>>,
@@ -60,32 +72,29 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl ClusterBackend {
-    /// Reads the namespace that the flags select, and builds its index.
-    pub(crate) async fn connect(target: &Target) -> anyhow::Result<(Self, NamespaceIndex)> {
-        let (client, scope) = target.connect().await?;
-        if scope == Scope::All {
-            bail!("an agency acts in its namespace; name it with -n");
-        }
-        let snapshot = read_one(&client, &scope).await?;
-        let names = index(&snapshot.manifests);
+    pub(crate) fn new(client: Client, snapshot: NamespaceSnapshot, purpose: Purpose) -> Self {
         let namespace = snapshot.manifests.namespace.clone();
-        let backend = Self {
+        Self {
             tunnels: Tunnels::new(&client, namespace.as_str()),
             client,
             namespace,
-            is_for_pages: false,
+            purpose,
             snapshot: Mutex::new((Instant::now(), Arc::new(snapshot))),
             extras: Mutex::default(),
             genesis: Mutex::default(),
-        };
-        Ok((backend, names))
+        }
     }
 
-    /// The namespace that the flags select, for the web console.
-    pub(crate) async fn lookout(target: &Target) -> anyhow::Result<StatusClient> {
-        let (mut backend, _) = Self::connect(target).await?;
-        backend.is_for_pages = true;
-        Ok(StatusClient::new(backend))
+    /// Reads the namespace that the flags select. Fails if it has no objects.
+    pub(crate) async fn connect(target: &Target, purpose: Purpose) -> anyhow::Result<Self> {
+        let (client, namespace) = target.connect_to_one().await?;
+        let snapshot = read_one(&client, &Scope::Namespace(namespace.to_string())).await?;
+        Ok(Self::new(client, snapshot, purpose))
+    }
+
+    /// Replaces the cached objects with ones that have just been read.
+    pub(crate) fn update(&self, snapshot: NamespaceSnapshot) {
+        *lock(&self.snapshot) = (Instant::now(), Arc::new(snapshot));
     }
 
     /// The objects as they were read last.
@@ -94,7 +103,7 @@ impl ClusterBackend {
     }
 
     /// The own nodes whose pods run, with their RPC ports.
-    pub(crate) fn running(&self) -> BTreeMap<NodeName, u16> {
+    fn running(&self) -> BTreeMap<NodeName, u16> {
         let snapshot = self.snapshot();
         let all = reports::endpoints(&snapshot).into_iter();
         let running = all.filter(|(node, _)| snapshot.pods.get(node).is_some_and(|pod| pod.is_running));
@@ -144,7 +153,7 @@ impl ClusterBackend {
     async fn read_namespace(&self) -> anyhow::Result<Observation> {
         if lock(&self.snapshot).0.elapsed() > SNAPSHOT_AGE_MAX {
             let snapshot = read_one(&self.client, &Scope::Namespace(self.namespace.to_string())).await?;
-            *lock(&self.snapshot) = (Instant::now(), Arc::new(snapshot));
+            self.update(snapshot);
         }
         let snapshot = self.snapshot();
         let (answers, agents) = tokio::join!(
@@ -154,7 +163,7 @@ impl ClusterBackend {
         let mut observation = reports::observation(&snapshot, answers);
         observation.agents = agents;
         self.add_genesis(&mut observation).await;
-        if self.is_for_pages {
+        if self.purpose == Purpose::Web {
             let kept = lock(&self.extras)
                 .clone()
                 .filter(|(at, _)| at.elapsed() < EXTRAS_AGE_MAX);
@@ -179,6 +188,7 @@ impl ClusterBackend {
             if !lock(&self.genesis).contains_key(&hash) {
                 match self.read_genesis(&name).await {
                     Ok(genesis) => drop(lock(&self.genesis).insert(hash, Arc::new(genesis))),
+                    Err(_) if self.purpose == Purpose::Inspection => {}
                     Err(error) => observation.gaps.push(Gap::Other(describe_error(&error))),
                 }
             }
@@ -199,7 +209,7 @@ impl ClusterBackend {
     /// read that key.
     async fn ask(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         let answer = self.exchange(node, Endpoint::Rpc, path, request).await?;
-        if !is_restricted(&answer) {
+        if !is_restricted(&answer) || self.purpose == Purpose::Inspection {
             return Ok(answer);
         }
         self.exchange(node, Endpoint::RpcAsAdmin, path, request).await.context(
@@ -214,7 +224,7 @@ impl ClusterBackend {
     }
 
     /// Asks a node as an administrator of its agency. The connection is new, so that the request is never sent twice.
-    pub(crate) async fn administer(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
+    async fn administer(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         let sent = Box::pin(async {
             let mut connection = self.connect_rpc(node, Endpoint::RpcAsAdmin, ADMIN_TIMEOUT).await?;
             exchange(&mut connection, path, Some(request)).await
@@ -233,7 +243,10 @@ impl ClusterBackend {
         let (forward, stream) = self.tunnels.open(node, port, patience).await?;
         let snapshot = self.snapshot();
         let identity = snapshot.manifests.rpc_identity(node);
-        let trust = self.certificate_file(&identity, names::TRUST_FILE).await;
+        let trust = match self.purpose {
+            Purpose::Inspection => Err(anyhow!("no status has the certificate authority of Node {node}")),
+            Purpose::Command | Purpose::Web => self.certificate_file(&identity, names::TRUST_FILE).await,
+        };
         let trust = trust.or_else(|error| published_trust(&snapshot.manifests, node).ok_or(error));
         let admin = match door {
             Endpoint::RpcAsAdmin => Some(
@@ -267,41 +280,134 @@ impl ClusterBackend {
 }
 
 impl Backend for ClusterBackend {
+    fn platform(&self) -> Platform {
+        Platform::Cluster
+    }
+
     fn patience(&self) -> Duration {
-        if self.is_for_pages {
+        if self.purpose == Purpose::Web {
             PAGE_TIMEOUT
         } else {
             reports::TIMEOUT
         }
     }
 
+    fn first_port(&self) -> u16 {
+        Ports::FIRST.p2p
+    }
+
+    fn inventory(&self) -> anyhow::Result<Inventory> {
+        let snapshot = self.snapshot();
+        let manifests = &snapshot.manifests;
+        let configured = manifests.nodes.iter().map(|(name, node)| ConfiguredNode {
+            name: name.clone(),
+            has_store: node.spec.storage.as_ref().is_some_and(|it| it.connection.is_some()),
+            has_backups: node.spec.backup.is_some(),
+        });
+        let running = self.running().into_iter().filter_map(|(name, port)| {
+            let node = manifests.nodes.get(&name)?;
+            let groups = node.status.iter().flat_map(|it| &it.groups).filter_map(|name| {
+                let (name, group) = manifests.groups.get_key_value(name.as_str())?;
+                Some((group_id(group)?.get(), name.clone()))
+            });
+            Some(RunningNode {
+                agency: AgencyName::new(&*node.spec.agency).ok()?,
+                end_point: format!("{}.{}.svc:{port}", names::node(&name), self.namespace),
+                name,
+                groups: groups.collect(),
+            })
+        });
+        Ok(Inventory {
+            index: index(manifests),
+            edition: manifests
+                .consortiums
+                .keys()
+                .find_map(|name| manifests.edition(name.as_str())),
+            configured: configured.collect(),
+            running: running.collect(),
+        })
+    }
+
     fn observe(&self) -> Pending<'_, Observation> {
         Box::pin(self.read_namespace())
     }
 
-    fn diagnose<'a>(&'a self, observation: &'a Observation, _: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {
+    fn examine<'a>(
+        &'a self,
+        observation: &'a Observation,
+        _: &'a NamespaceStatus,
+        found: &'a [Finding],
+    ) -> Pending<'a, Vec<Finding>> {
         Box::pin(async move {
-            // A missing right is one gap of the scene, and no finding about each node.
             let mut answers = observation.answers.clone();
-            answers.retain(|_, answer| !matches!(answer.report, Err(Unreachable::Forbidden(_))));
-            Ok(doctor::examine(&self.client, &self.snapshot(), &answers).await)
+            if self.purpose == Purpose::Web {
+                // The web console shows a missing permission once, instead of a finding for each node.
+                answers.retain(|_, answer| !matches!(answer.report, Err(Unreachable::Forbidden(_))));
+            }
+            Ok(doctor::examine(&self.client, &self.snapshot(), &answers, found).await)
         })
     }
 
-    fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value) -> Pending<'a, Value> {
-        Box::pin(self.ask(node, path, request))
+    fn log<'a>(&'a self, node: &'a NodeName) -> Pending<'a, String> {
+        Box::pin(doctor::log(self.api(), node))
     }
 
-    fn genesis<'a>(&'a self, group: &'a GroupName) -> Pending<'a, Genesis> {
-        Box::pin(self.read_genesis(group))
+    fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value, access: Access) -> Pending<'a, Value> {
+        Box::pin(async move {
+            match access {
+                Access::Public => self.ask(node, path, request).await,
+                Access::Admin => self.administer(node, path, request).await,
+            }
+        })
+    }
+
+    fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)> {
+        Box::pin(exec::run_node(self.api(), node, arguments))
     }
 
     fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
         Box::pin(async move { self.key(&Identity::Governance(agency.clone())).await })
     }
 
+    fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {
+        Box::pin(async move {
+            let text = secrets::texts(&self.secret(name).await?).remove(key);
+            text.with_context(|| format!("Secret {name} has no key {key}"))
+        })
+    }
+
+    fn genesis<'a>(&'a self, group: &'a GroupName) -> Pending<'a, Genesis> {
+        Box::pin(self.read_genesis(group))
+    }
+
     fn abi_files(&self) -> Pending<'_, Vec<AbiFile>> {
         Box::pin(extras::abi_files(self.api()))
+    }
+
+    fn received<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, Option<String>> {
+        Box::pin(async move {
+            let api = self.api::<ConfigMap>();
+            let found = api.get_opt(&names::bundle(agency)).await;
+            let found =
+                found.map_err(|error| anyhow!("read the bundle of {agency}: {}", describe_api_error(&error)))?;
+            Ok(found.and_then(|it| manifests_of(it.data?.get(names::BUNDLE_FILE)?)))
+        })
+    }
+
+    fn applied(&self) -> Pending<'_, NamespaceManifests> {
+        Box::pin(async move {
+            let mut found = snapshot::read(&self.client, &Scope::Namespace(self.namespace.to_string())).await?;
+            self.update(
+                found
+                    .pop()
+                    .unwrap_or_else(|| NamespaceSnapshot::empty(self.namespace.clone())),
+            );
+            Ok(self.snapshot().manifests.clone())
+        })
+    }
+
+    fn apply<'a>(&'a self, _: &'a Path, objects: &'a [Value], _: bool) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(crate::apply::apply(&self.client, self.namespace(), objects))
     }
 }
 

@@ -1,55 +1,107 @@
-//! `kubectl althing doctor`: the answers of `why`, and the causes that only the nodes' metrics and logs show.
+//! The checks that `doctor` adds on a cluster: the operator, the conditions of objects, and the nodes' pods and volumes.
 
-use althing_cli::doctor::{self, Finding, Symptom, examine_remote};
-use althing_cli::status::{Answer, Answers};
-use althing_cli::terminal::output::Format;
+use althing_cli::doctor::{Finding, Symptom};
+use althing_cli::metrics::{Sample, named};
+use althing_cli::status::{Answer, Answers, Unreachable};
 use althing_crds::KEEP_LABEL;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
 use althing_operator::manifest::status;
 use althing_operator::name::NodeName;
 use althing_operator::status::{ConditionType, ObjectRef, Reason};
-use anyhow::ensure;
-use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::LogParams;
 use kube::{Api, Client, ResourceExt};
 
-use crate::reports::{self, TIMEOUT};
-use crate::snapshot::{self, NamespaceSnapshot};
-use crate::target::Target;
+use crate::reports::TIMEOUT;
+use crate::snapshot::NamespaceSnapshot;
 use crate::warnings::{self, OperatorStatus};
 use crate::why;
 
 /// The end of a node's log that is searched for the peers that it refused.
 const LOG_LINES: i64 = 2_000;
 const LOG_BYTES_MAX: i64 = 4 << 20;
-/// Logs that are read at the same time.
-const CONCURRENCY: usize = 16;
+/// The free part of a volume below which `AlthingDiskFilling` fires.
+const FREE_MIN: f64 = 0.15;
 
-/// Examines every namespace of the scope; false when a problem was found.
-pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool> {
-    let (client, scope) = target.connect().await?;
-    let all = snapshot::read(&client, &scope).await?;
-    ensure!(
-        !all.is_empty(),
-        "no consortium, agency, group or node in {scope}; name another namespace with -n"
+/// Checks the Kubernetes resources of a namespace. Conditions that only repeat one of the `shared` findings are left out.
+pub(crate) async fn examine(
+    client: &Client,
+    snapshot: &NamespaceSnapshot,
+    answers: &Answers,
+    shared: &[Finding],
+) -> Vec<Finding> {
+    let (namespace, objects) = tokio::join!(
+        examine_namespace(client, snapshot),
+        why::findings(client, snapshot, answers)
     );
-    let mut findings = vec![];
-    for snapshot in &all {
-        findings.extend(examine(&client, snapshot, &reports::fetch_all(&client, snapshot).await).await);
-    }
-    doctor::show(findings, &format!("{scope} examined; nothing is wrong"), output)
+    let conditions = notes(snapshot).chain(objects).filter(|(object, finding)| {
+        !shared
+            .iter()
+            .any(|it| is_about(snapshot, it, object) && repeats(finding, it))
+    });
+    let pods = answers
+        .iter()
+        .filter_map(|(node, answer)| examine_pod(snapshot, node, answer));
+    namespace
+        .into_iter()
+        .chain(pods)
+        .chain(conditions.map(|(_, finding)| finding))
+        .collect()
 }
 
-/// Runs every check on one namespace.
-pub(crate) async fn examine(client: &Client, snapshot: &NamespaceSnapshot, answers: &Answers) -> Vec<Finding> {
-    let (namespace, objects, nodes) = tokio::join!(
-        examine_namespace(client, snapshot),
-        why::findings(client, snapshot, answers),
-        examine_nodes(client, snapshot, answers)
-    );
-    [namespace, objects, nodes].concat()
+/// Returns whether the location of a shared finding is this object, or a part of it.
+fn is_about(snapshot: &NamespaceSnapshot, finding: &Finding, object: &ObjectRef) -> bool {
+    let manifests = &snapshot.manifests;
+    let name = match object {
+        ObjectRef::Node(name) => name.to_string(),
+        ObjectRef::Group(name) => format!("group {}", manifests.groups.get(name).map_or(0, |it| it.spec.group_id)),
+        other => other.to_string(),
+    };
+    let rest = finding
+        .location
+        .strip_prefix(&format!("{} {name}", manifests.namespace));
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([',', ' ']))
+}
+
+/// Returns whether the finding about a condition adds nothing to a shared finding about the same object.
+fn repeats(condition: &Finding, shared: &Finding) -> bool {
+    let Symptom::Condition {
+        reason: Some(reason),
+        message,
+    } = &condition.symptom
+    else {
+        return condition.symptom == shared.symptom;
+    };
+    let has_same_cause = match shared.symptom {
+        Symptom::StoreUnavailable => *reason == Reason::StoreUnavailable,
+        Symptom::StoreRefused => *reason == Reason::StoreRefused,
+        Symptom::Fenced => *reason == Reason::Fenced,
+        Symptom::SealersShareStore { .. } => *reason == Reason::SealersShareStore,
+        Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
+        Symptom::Standstill => *reason == Reason::Standstill,
+        // The operator quotes the agents in the conditions of their Bridge.
+        Symptom::Agent { .. } => message.contains(&shared.why),
+        _ => false,
+    };
+    has_same_cause && shared.severity <= condition.severity
+}
+
+/// Returns a warning for each condition that reports a risk.
+fn notes(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (ObjectRef, Finding)> {
+    warnings::notes(&snapshot.manifests)
+        .into_iter()
+        .map(|(object, condition)| {
+            let location = format!("{} {object}", snapshot.manifests.namespace);
+            let advice = why::remedy(condition.reason);
+            let finding = match (Some(condition.reason), condition.message) {
+                (Some(Reason::NoFaultTolerated), message) => {
+                    Finding::warning(location, Symptom::NoSpareSealer, message, advice)
+                }
+                (reason, message) => Finding::warning(location, Symptom::Condition { reason, message }, "", advice),
+            };
+            (object, finding)
+        })
 }
 
 async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
@@ -66,26 +118,8 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
         )),
         OperatorStatus::Unknown(why) => Some(Finding::warning(namespace, Symptom::OperatorUnknown, why, advice)),
     };
-    let notes = warnings::notes(&snapshot.manifests)
+    operator
         .into_iter()
-        .map(|(object, condition)| {
-            let place = format!("{namespace} {object}");
-            let advice = why::remedy(condition.reason);
-            match (condition.reason, condition.message) {
-                (Reason::NoFaultTolerated, message) => Finding::warning(place, Symptom::NoSpareSealer, message, advice),
-                (reason, message) => Finding::warning(
-                    place,
-                    Symptom::Condition {
-                        reason: Some(reason),
-                        message,
-                    },
-                    "",
-                    advice,
-                ),
-            }
-        });
-    notes
-        .chain(operator)
         .chain(unprotected(client, namespace).await)
         .collect()
 }
@@ -104,44 +138,77 @@ async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
         })
 }
 
-async fn examine_nodes(client: &Client, snapshot: &NamespaceSnapshot, answers: &Answers) -> Vec<Finding> {
-    let namespace = snapshot.manifests.namespace.as_str();
-    let pods = Api::<Pod>::namespaced(client.clone(), namespace);
-    let is_suspended = |node: &NodeName| {
-        let status = status::read(&snapshot.manifests, &ObjectRef::Node(node.clone()));
-        status.is_some_and(|status| status.is(ConditionType::Suspended))
-    };
-    let examined = answers
-        .iter()
-        .filter(|(node, _)| !is_suspended(node))
-        .map(|(node, answer)| examine_node(&pods, namespace, node, answer));
-    stream::iter(examined.collect::<Vec<_>>())
-        .buffered(CONCURRENCY)
-        .concat()
-        .await
-}
-
-async fn examine_node(pods: &Api<Pod>, namespace: &str, node: &NodeName, answer: &Answer) -> Vec<Finding> {
-    let place = format!("{namespace} Node/{node}");
+/// Reports a pod that does not run or cannot be queried, or whose volume is almost full.
+fn examine_pod(snapshot: &NamespaceSnapshot, node: &NodeName, answer: &Answer) -> Option<Finding> {
+    let recorded = status::read(&snapshot.manifests, &ObjectRef::Node(node.clone()));
+    if recorded.is_some_and(|it| it.is(ConditionType::Suspended)) {
+        return None;
+    }
+    let namespace = &snapshot.manifests.namespace;
+    let location = format!("{namespace} {node}");
     match &answer.report {
-        Ok(_) => examine_remote(&place, &answer.samples, &log(pods, &names::pod(node)).await),
-        Err(why) => vec![Finding::warning(
-            place,
+        Ok(_) => volume_filling(&location, &answer.samples),
+        Err(Unreachable::Stopped(why)) => {
+            let command = format!("kubectl althing why Node/{node} -n {namespace}");
+            let advice = format!("if it does not start by itself, {command} names the cause");
+            Some(Finding::problem(location, Symptom::NotRunning, why, advice).mended_by(command))
+        }
+        Err(why) => Some(Finding::warning(
+            location,
             Symptom::Unexamined,
             why.message(),
             "run doctor again when it can be asked",
-        )],
+        )),
     }
 }
 
-/// Empty when it cannot be read: findings then lack the lines that name the peers.
-async fn log(pods: &Api<Pod>, pod: &str) -> String {
+fn volume_filling(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    let value = |name| named(metrics, name).next().map(|sample| sample.value);
+    let free = value("althing_data_free_bytes")? / value("althing_data_size_bytes")?;
+    (free < FREE_MIN).then(|| {
+        let why = format!("{:.0} % of it are free", free * 100.0);
+        Finding::warning(node, Symptom::VolumeFilling, why, "raise spec.storage.size of the Node")
+    })
+}
+
+/// Reads the end of a node's log.
+pub(crate) async fn log(pods: Api<Pod>, node: &NodeName) -> anyhow::Result<String> {
     let end = LogParams {
         container: Some(CONTAINER.to_owned()),
         tail_lines: Some(LOG_LINES),
         limit_bytes: Some(LOG_BYTES_MAX),
         ..LogParams::default()
     };
-    let read = tokio::time::timeout(TIMEOUT, pods.logs(pod, &end)).await;
-    read.ok().and_then(Result::ok).unwrap_or_default()
+    Ok(tokio::time::timeout(TIMEOUT, pods.logs(&names::pod(node), &end)).await??)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{healthy, node_name};
+
+    #[test]
+    fn volume_is_reported_only_beyond_its_limit() {
+        let is_reported = |free| {
+            let text = format!("althing_data_size_bytes 100\nalthing_data_free_bytes {free}");
+            let metrics: Vec<_> = text.lines().filter_map(althing_cli::metrics::sample).collect();
+            volume_filling("node-0", &metrics).is_some()
+        };
+        assert_eq!([15, 14].map(is_reported), [false, true]);
+    }
+
+    #[test]
+    fn condition_is_left_out_only_for_the_same_object_and_cause() {
+        let shared = Finding::problem("trade node-10, group 1", Symptom::Fenced, "", "");
+        let concerns = |node| is_about(&healthy().0, &shared, &ObjectRef::Node(node_name(node)));
+        assert_eq!([10, 1].map(concerns), [true, false]);
+        let is_repeated = |reason| {
+            let symptom = Symptom::Condition {
+                reason: Some(reason),
+                message: String::new(),
+            };
+            repeats(&Finding::problem("", symptom, "", ""), &shared)
+        };
+        assert_eq!([Reason::Fenced, Reason::InvalidSpec].map(is_repeated), [true, false]);
+    }
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use althing_cli::status::{ABI_FILES_MAX, AbiFile, Gap, Observation};
+use althing_cli::backend::{ABI_FILES_MAX, AbiFile};
+use althing_cli::status::{Gap, Observation};
 use althing_kubernetes::{names, secrets};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::{Identity, IdentityKind};

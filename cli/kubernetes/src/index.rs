@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_cli::vote::NamespaceIndex;
+use althing_cli::status::NamespaceIndex;
 use althing_crds::v1alpha1::SignedRequests;
 use althing_operator::controller::attestation::check_requests;
 use althing_operator::governance::{AgencyRequest, requested_entries};

@@ -1,13 +1,7 @@
 //! The commands of `kubectl-althing`, the counterpart of `althing` for a cluster.
 //!
-//! ```text
-//! target ─▶ snapshot ─▶ reports ┬─▶ tree    status
-//!  flags    API server  nodes   ├─▶ why     obstacles and their remedies
-//!                               ├─▶ bundle  public facts as manifests: given, compared, taken in
-//!                               ├─▶ vote    open changes and manual votes
-//!                               ├─▶ recover the document for a group without a quorum
-//!                               └─▶ console FISCO's console commands
-//! ```
+//! `backend` implements the backend of `althing-cli`, on which the shared commands run. It combines the objects from the API server
+//! (`snapshot`) with the responses of the nodes (`reports`). `why` and the backup of keys exist only in this program.
 //!
 //! Nothing is written to the cluster but by `init` and the commands of invitations, `bundle import`, `restore` and `sdk`: nodes are asked through the API server, as `kubectl port-forward`
 //! would; `backend` gives access to their RPC and to keys. Only `backup` and `restore` read all private keys: `vote`, `recover` and `console`
@@ -15,27 +9,25 @@
 //! of applications.
 
 mod agents;
+mod apply;
 mod backend;
 mod backup;
-mod bridge;
 mod bundle;
-mod console;
+mod cluster;
 mod doctor;
+mod exec;
 mod extras;
-mod founding;
 mod index;
 mod logs;
 mod program;
-mod recover;
 mod reports;
 mod sdk;
 mod snapshot;
-mod state;
-mod store;
+#[cfg(test)]
+mod status_tests;
 mod target;
 #[cfg(test)]
 mod testing;
-mod tree;
 mod tunnels;
 mod warnings;
 mod why;

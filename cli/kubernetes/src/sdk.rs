@@ -19,7 +19,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::PostParams;
 use kube::{Api, ResourceExt};
 
-use crate::backend::ClusterBackend;
+use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::describe_api_error;
 use crate::target::Target;
 
@@ -43,7 +43,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> anyhow::Result<bool> {
-    let (backend, _) = ClusterBackend::connect(target).await?;
+    let backend = ClusterBackend::connect(target, Purpose::Command).await?;
     let agency = &options.sdk.agency;
     let here = backend.namespace();
     let snapshot = backend.snapshot();

@@ -26,6 +26,17 @@ pub(crate) struct NamespaceSnapshot {
     pub read_errors: Vec<String>,
 }
 
+impl NamespaceSnapshot {
+    /// Returns the snapshot of a namespace without objects.
+    pub(crate) fn empty(namespace: Namespace) -> Self {
+        Self {
+            manifests: NamespaceManifests::new(namespace),
+            pods: BTreeMap::new(),
+            read_errors: vec![],
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PodSnapshot {
     pub phase: String,
@@ -96,11 +107,11 @@ fn snapshot_entry(
 ) -> Option<&mut NamespaceSnapshot> {
     let name = namespace?;
     let namespace = Namespace::new(name.clone()).ok()?;
-    Some(snapshot.entry(name).or_insert_with(|| NamespaceSnapshot {
-        manifests: NamespaceManifests::new(namespace),
-        pods: BTreeMap::new(),
-        read_errors: vec![],
-    }))
+    Some(
+        snapshot
+            .entry(name)
+            .or_insert_with(|| NamespaceSnapshot::empty(namespace)),
+    )
 }
 
 async fn list<K>(client: &Client, scope: &Scope) -> anyhow::Result<Vec<Manifest>>

@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use althing_cli::GLOBAL_OPTIONS;
-use anyhow::Context;
+use althing_cli::manual::GLOBAL_OPTIONS;
+use althing_operator::name::Namespace;
+use anyhow::{Context, bail};
 use clap::Args;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Config};
@@ -15,7 +16,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The options that select a cluster and a namespace, as in kubectl.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub(crate) struct Target {
     /// The namespace [default: the context's namespace]
     #[arg(short, long, global = true, help_heading = GLOBAL_OPTIONS)]
@@ -69,6 +70,14 @@ impl Target {
         let file = file.map(|it| ["--kubeconfig".to_owned(), it.display().to_string()]);
         let context = self.context.clone().map(|it| ["--context".to_owned(), it]);
         file.into_iter().chain(context).flatten().collect()
+    }
+
+    /// Connects for a command that acts in exactly one namespace.
+    pub(crate) async fn connect_to_one(&self) -> anyhow::Result<(Client, Namespace)> {
+        let (client, Scope::Namespace(name)) = self.connect().await? else {
+            bail!("an agency acts in its namespace; name it with -n");
+        };
+        Ok((client, Namespace::new(name)?))
     }
 
     /// Builds a client from the kubeconfig and the flags.

@@ -1,7 +1,7 @@
 //! A small consortium for tests, as the API server and its nodes show it.
 
 /// Its manifests, which are also those of the bundles' tests.
-#[path = "../../src/testing.rs"]
+#[path = "../../src/testing/manifests.rs"]
 mod manifests;
 
 use althing_cli::status::{Answer, Answers};

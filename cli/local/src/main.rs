@@ -1,10 +1,38 @@
-//! The program `althing`: the commands of `althing-cli`, and the web console, which builds on them.
+//! The program `althing`, which runs consortium ledgers as processes on this machine.
+//!
+//! It implements the backend of `althing-cli` over a state directory, and adds the commands that only a machine has, such as `up` and `down`.
+
+mod args;
+mod backend;
+mod binary;
+mod bundle;
+mod chain;
+mod doctor;
+mod down;
+mod first_block;
+#[cfg(test)]
+mod founding;
+mod logs;
+mod namespace;
+mod program;
+mod rpc;
+mod sdk;
+mod state;
+#[cfg(test)]
+#[path = "../../src/testing/mod.rs"]
+#[allow(dead_code, reason = "this crate uses only some of the shared fixtures")]
+mod testing;
+mod up;
 
 use std::process::ExitCode;
 
-use althing_cli::status::{LocalBackend, Platform, StatusClient};
-use althing_cli::{GlobalArgs, manual, run_to_exit_code};
+use althing_cli::command::{Program as _, Selection};
+use althing_cli::status::{Platform, StatusClient};
+use althing_cli::{ExitStatus, backup, genesis, import, manual, privacy, run_to_exit_code};
 use clap::{Parser, Subcommand};
+
+use crate::args::GlobalArgs;
+use crate::program::{NamespaceOptions, NodeOptions};
 
 /// Run consortium ledgers on this machine.
 #[derive(Debug, Parser)]
@@ -25,27 +53,85 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 #[allow(clippy::large_enum_variant, reason = "there is one, for the whole run")]
 enum Command {
+    /// Start or update the consortium that the manifests describe
+    Up(up::Options),
+    /// Stop every node, keeping keys and data
+    Down(down::Options),
     #[command(flatten)]
-    Terminal(althing_cli::Command),
+    Shared(althing_cli::command::Command<GlobalArgs>),
+    /// Print the log of a node
+    Logs(logs::Options),
+    /// Write the certificates, key and config.toml that FISCO's SDKs connect with
+    Sdk(sdk::Options),
+    /// Export, inspect, compare and import bundles: the public facts that agencies exchange
+    #[command(subcommand)]
+    Bundle(bundle::Command),
+    /// Back the nodes' ledgers up now, or list or verify their backups
+    Backup {
+        #[command(subcommand)]
+        args: Option<backup::Command>,
+        #[command(flatten)]
+        options: NodeOptions,
+    },
+    /// Replace the ledgers of stopped nodes with their backups; the former files are moved aside
+    Restore {
+        #[command(flatten)]
+        args: backup::RestoreOptions,
+        #[command(flatten)]
+        options: NodeOptions,
+    },
+    /// Make keys, ciphertexts and anonymous signatures for the privacy contracts (not audited)
+    #[command(subcommand)]
+    Privacy(privacy::Command),
+    /// Write parts of a Group's genesis from the files of other Ethereum nodes
+    #[command(subcommand)]
+    Genesis(genesis::Command),
+    /// Write manifests from the files of another ledger
+    #[command(subcommand)]
+    Import(import::Command),
     /// Serve the web console on this machine, and open it in a browser
     Web {
-        /// The namespace [default: the only one]
-        #[arg(short, long)]
-        namespace: Option<String>,
         #[command(flatten)]
         args: althing_web::WebArgs,
+        #[command(flatten)]
+        options: NamespaceOptions,
     },
 }
 
 fn main() -> ExitCode {
     let cli = manual::parse::<Cli>(Platform::Machine);
-    match &cli.command {
-        Command::Terminal(command) => run_to_exit_code(command.run(&cli.global)),
-        Command::Web { namespace, args } => run_to_exit_code(async {
-            let backend = LocalBackend::open(&cli.global, namespace.as_deref())?;
-            althing_web::serve(StatusClient::new(backend), args, cli.global.selectors()).await
-        }),
-    }
+    run_to_exit_code(run(&cli.global, cli.command))
+}
+
+async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus> {
+    let format = global.output;
+    let is_success = match command {
+        Command::Shared(command) => return Box::pin(command.run(global, format)).await,
+        Command::Web { args, options } => {
+            let client = StatusClient::new(global.open(Selection::Namespace(&options)).await?);
+            return althing_web::serve(client, &args, global.selectors()).await;
+        }
+        Command::Up(options) => up::run(global, &options).await,
+        Command::Down(options) => down::run(global, &options),
+        Command::Logs(options) => logs::run(global, &options).await,
+        Command::Sdk(options) => sdk::run(global, &options),
+        Command::Bundle(command) => bundle::run(global, &command),
+        Command::Backup { args, options } => {
+            backup::run(
+                &*global.open(Selection::Node(&options)).await?,
+                &args.unwrap_or_default(),
+                format,
+            )
+            .await
+        }
+        Command::Restore { args, options } => {
+            backup::restore(&*global.open(Selection::Node(&options)).await?, &args, format).await
+        }
+        Command::Privacy(command) => privacy::run(&command, format),
+        Command::Genesis(command) => genesis::run(&command, format),
+        Command::Import(command) => import::run(&command, format),
+    };
+    is_success.map(ExitStatus::from)
 }
 
 #[cfg(test)]

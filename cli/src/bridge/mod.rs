@@ -14,15 +14,13 @@ use althing_bridge::{Artifacts, Key, Party};
 use althing_bridge_types::{Side, Sides, is_mistyped};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::KeyPurpose;
-use althing_operator::plan::agent::URLS_FILE;
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
 use self::site::{Choice, Site};
-use crate::args::GlobalArgs;
+use crate::backend::Backend;
 use crate::key_file;
-use crate::status::{Backend, LocalBackend};
 use crate::terminal::output::{self, Format};
 
 #[derive(Debug, Args)]
@@ -78,37 +76,9 @@ struct TransferArgs {
     no_wait: bool,
 }
 
-/// `althing bridge`.
-#[derive(Debug, Args)]
-pub(crate) struct LocalOptions {
-    /// The namespace of the Bridge [default: the only one]
-    #[arg(short, long, global = true, value_name = "NAMESPACE")]
-    namespace: Option<String>,
-    #[command(flatten)]
-    options: Options,
-}
-
-pub(crate) async fn run_local(global: &GlobalArgs, args: &LocalOptions) -> anyhow::Result<bool> {
-    let backend = Arc::new(LocalBackend::open(global, args.namespace.as_deref())?);
-    let urls = async |name: &str| {
-        let source = crate::up::last_source(&backend.local, &backend.namespace);
-        let all = crate::up::read(&source.context("no folder of manifests is recorded")?)?;
-        let secret = all.secrets.get(&(backend.namespace.clone(), name.to_owned()));
-        let urls = secret.and_then(|it| it.get(URLS_FILE));
-        let urls = urls.with_context(|| format!("the manifests have no Secret {name} with the key {URLS_FILE}"))?;
-        Ok(String::from_utf8_lossy(urls).into_owned())
-    };
-    run(backend.clone(), urls, &args.options, global.output).await
-}
-
-/// Runs a command. `urls` reads the endpoints in the Secret of a name.
-pub async fn run(
-    backend: Arc<dyn Backend>,
-    urls: impl AsyncFn(&str) -> anyhow::Result<String>,
-    options: &Options,
-    format: Format,
-) -> anyhow::Result<bool> {
-    let site = Box::pin(Site::open(&backend, urls, &options.choice)).await?;
+/// Runs a command.
+pub async fn run(backend: Arc<dyn Backend>, options: &Options, format: Format) -> anyhow::Result<bool> {
+    let site = Box::pin(Site::open(&backend, &options.choice)).await?;
     match &options.command {
         Command::Deploy { key, agency } => Box::pin(deploy(&*backend, &site, key, agency.as_deref(), format)).await,
         Command::Deposit(args) => Box::pin(transfer::begin(&site, Side::Foreign, args, format)).await,

@@ -11,14 +11,16 @@ use althing_bridge_types::{Finality, Settings, Side, Sides, Signer};
 use althing_operator::controller::Hold;
 use althing_operator::controller::bridge::{Foreign, ValidatedBridge, validate};
 use althing_operator::name::{GroupName, NodeName};
+use althing_operator::plan::agent::URLS_FILE;
 use althing_operator::status::ObjectRef;
 use althing_types::genesis::Cryptography;
 use anyhow::{Context, anyhow, bail, ensure};
 use futures::future::BoxFuture;
 use serde_json::Value;
 
+use crate::backend::{Access, Backend};
 use crate::describe_error;
-use crate::status::{Backend, BridgeVerdict, NamespaceStatus};
+use crate::status::{BridgeVerdict, NamespaceStatus};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Choice {
@@ -50,11 +52,7 @@ pub(super) struct Site {
 }
 
 impl Site {
-    pub(super) async fn open(
-        backend: &Arc<dyn Backend>,
-        urls: impl AsyncFn(&str) -> anyhow::Result<String>,
-        choice: &Choice,
-    ) -> anyhow::Result<Self> {
+    pub(super) async fn open(backend: &Arc<dyn Backend>, choice: &Choice) -> anyhow::Result<Self> {
         let observation = backend.observe().await?;
         let namespace = &observation.index.namespace;
         let program = observation.place.program();
@@ -98,7 +96,7 @@ impl Site {
             (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
             (Foreign::Chain(id), None) => {
                 let secret = object.spec.foreign.endpoints_secret_name.as_deref().unwrap_or_default();
-                let urls = urls(secret).await;
+                let urls = backend.secret_text(secret, URLS_FILE).await;
                 Client::of_urls(*id, &urls.context("find the foreign chain, for want of --foreign-url")?)?
             }
         };
@@ -196,7 +194,7 @@ impl Transport for Member {
         Box::pin(async move {
             let mut why = String::new();
             for _ in 0..ATTEMPTS {
-                match self.backend.post(&self.node, &self.path, request).await {
+                match self.backend.post(&self.node, &self.path, request, Access::Public).await {
                     Ok(answer) => return Ok(answer),
                     Err(error) => why = describe_error(&error),
                 }

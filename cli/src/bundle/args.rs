@@ -4,34 +4,23 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-/// The location of the manifests on this machine.
-#[derive(Debug, Args)]
-pub(crate) struct FolderArgs {
-    /// The folder of manifests that is given to `althing up`
-    #[arg(short = 'f', long = "folder", value_name = "DIR")]
-    pub(super) folder: PathBuf,
-    /// The namespace [default: the only one of the folder]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    pub(super) namespace: Option<String>,
-}
-
 /// Arguments of `bundle export`.
 #[derive(Debug, Args)]
 pub struct ExportArgs {
     /// Export only these agencies and their nodes [default: all of your agencies]
     #[arg(long = "agency", value_name = "NAME")]
-    pub(super) agencies: Vec<String>,
+    pub agencies: Vec<String>,
     /// Also export this Group; may be given several times
     #[arg(long = "group", value_name = "NAME")]
-    pub(super) groups: Vec<String>,
+    pub groups: Vec<String>,
     /// The receiving agency; include the signed genesis hashes of only the groups in which it takes part
     #[arg(long = "for", value_name = "AGENCY")]
-    pub(super) recipient: Option<String>,
+    pub recipient: Option<String>,
 }
 
 impl ExportArgs {
     /// All own agencies, with their signatures over this group.
-    pub(crate) fn of_group(group: &str) -> Self {
+    pub fn of_group(group: &str) -> Self {
         Self {
             agencies: vec![],
             groups: vec![group.to_owned()],
@@ -45,7 +34,7 @@ impl ExportArgs {
 pub struct InspectArgs {
     /// The bundle file, or - for standard input
     #[arg(value_name = "FILE")]
-    pub(super) file: PathBuf,
+    pub file: PathBuf,
 }
 
 /// Arguments of `bundle diff` and `bundle import`.
@@ -53,8 +42,8 @@ pub struct InspectArgs {
 pub struct ImportArgs {
     /// The bundle file, or - for standard input
     #[arg(value_name = "FILE")]
-    pub(super) file: PathBuf,
+    pub file: PathBuf,
     /// Accept this Group although none of your agencies or nodes is in it yet; may be given several times
     #[arg(long = "join", value_name = "GROUP")]
-    pub(super) joins: Vec<String>,
+    pub joins: Vec<String>,
 }

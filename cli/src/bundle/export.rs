@@ -263,7 +263,7 @@ fn without_nulls(value: &mut Value) {
 }
 
 /// Documents as a file holds them.
-pub(super) fn yaml(documents: &[Value]) -> anyhow::Result<String> {
+pub fn yaml(documents: &[Value]) -> anyhow::Result<String> {
     let texts: Result<Vec<_>, _> = documents.iter().map(serde_yaml::to_string).collect();
     Ok(texts.context("write YAML")?.join("---\n"))
 }
@@ -274,8 +274,8 @@ mod tests {
     use althing_operator::manifest::{SourceFile, read};
     use althing_operator::name::Namespace;
 
-    use super::super::testing::certified;
     use super::*;
+    use crate::testing::bundle::certified;
 
     fn everything() -> ExportArgs {
         ExportArgs {

@@ -14,7 +14,7 @@ use althing_types::genesis::Cryptography;
 use althing_types::{Address, FiscoRequest, FiscoSignature};
 use anyhow::Context;
 
-use crate::{key_file, state};
+use crate::{key_file, paths};
 
 /// Beside the state of `althing up`, so that `althing down --delete` keeps the keys.
 const FOLDER: &str = "althing-console/accounts";
@@ -96,7 +96,7 @@ impl Account {
 }
 
 fn folder(cryptography: Cryptography) -> anyhow::Result<PathBuf> {
-    let base = state::base().context("neither XDG_STATE_HOME nor HOME is set; name a file")?;
+    let base = paths::state_home().context("neither XDG_STATE_HOME nor HOME is set; name a file")?;
     Ok(base.join(FOLDER).join(match cryptography {
         Cryptography::Standard => "ecdsa",
         Cryptography::Sm => "sm",

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use crate::state;
+use crate::paths;
 
 /// Beside the state of `althing up`, which is removed with it.
 const FOLDER: &str = "althing-console";
@@ -16,7 +16,7 @@ const FOLDER_MODE: u32 = 0o700;
 
 /// The file, which is there and only its owner's.
 pub(super) fn file() -> anyhow::Result<PathBuf> {
-    create_in(&state::base().context("neither XDG_STATE_HOME nor HOME is set")?)
+    create_in(&paths::state_home().context("neither XDG_STATE_HOME nor HOME is set")?)
 }
 
 fn create_in(base: &Path) -> anyhow::Result<PathBuf> {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! words, pipe or prompt ─▶ parse ─▶ Session ─▶ Reply ─▶ render
-//!                            table: the commands as data     backend: access to nodes and keys
+//!                            table: the commands as data
 //! ```
 
 mod abi;
@@ -10,7 +10,6 @@ mod account;
 mod answer;
 mod args;
 mod argument;
-mod backend;
 mod call_tree;
 mod codes;
 mod complete;
@@ -19,7 +18,6 @@ mod error;
 mod escape;
 mod help;
 mod history;
-mod local;
 mod outcome;
 mod parse;
 mod prompt;
@@ -41,7 +39,5 @@ pub mod decoding {
 }
 
 pub use args::{ABOUT, ConsoleArgs};
-pub use backend::{Access, ConsoleBackend, RunningNode};
 pub use error::is_missing_history;
-pub(crate) use local::{LocalConsoleArgs, console};
 pub use run::run;

@@ -1,12 +1,12 @@
 //! One command, a pipe of commands, or a person at a prompt.
 
 use std::io::{BufRead, IsTerminal, stdin};
+use std::sync::Arc;
 
 use anyhow::Context;
 
 use super::answer::Reply;
 use super::args::ConsoleArgs;
-use super::backend::ConsoleBackend;
 use super::error::Refusal;
 use super::escape::plain;
 use super::parse::{self, Command, ParseError};
@@ -14,6 +14,7 @@ use super::prompt::{Prompt, PromptInput};
 use super::render;
 use super::session::Session;
 use super::table::Action;
+use crate::backend::Backend;
 use crate::outcome::ExitStatus;
 use crate::terminal::output::{self, Format};
 
@@ -21,10 +22,10 @@ use crate::terminal::output::{self, Format};
 const LINE_MAX: usize = 1024 * 1024;
 
 /// Opens a console on a namespace.
-pub async fn run<P: ConsoleBackend>(backend: P, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {
+pub async fn run(backend: Arc<dyn Backend>, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {
     let mut session = Session::new(backend, options)?;
     if let Some(file) = &options.pem {
-        session.load_key(file).await?;
+        session.load_key(file)?;
     }
     let mut console = Console { session, format };
     match options.command.as_slice() {
@@ -34,12 +35,12 @@ pub async fn run<P: ConsoleBackend>(backend: P, options: &ConsoleArgs, format: F
     }
 }
 
-struct Console<P> {
-    session: Session<P>,
+struct Console {
+    session: Session,
     format: Format,
 }
 
-impl<P: ConsoleBackend> Console<P> {
+impl Console {
     async fn run_one(&mut self, words: &[String]) -> anyhow::Result<ExitStatus> {
         let read = parse::words(words, &self.session.names());
         Ok(self.answer(read).await?.unwrap_or(ExitStatus::Success))

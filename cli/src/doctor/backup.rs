@@ -1,9 +1,8 @@
-//! Backups of ledgers that fail. The same on this machine and on a cluster.
+//! Backups of ledgers that fail.
 
 use althing_types::text::printable;
 
 use super::finding::Finding;
-use super::store::location;
 use super::symptom::Symptom;
 use crate::status::NamespaceStatus;
 
@@ -13,7 +12,7 @@ pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
         .flat_map(|node| node.groups.iter().map(move |member| (node, member)));
     let failed = members.filter_map(|(node, member)| {
         Some(Finding::warning(
-            location(scene, format!("{}, group {}", node.name, member.group)),
+            format!("{}, group {}", node.name, member.group),
             Symptom::BackupFailed,
             printable(member.backup.as_ref()?.error.as_ref()?),
             format!(

@@ -1,9 +1,8 @@
-//! Nodes that encrypt their disk and cannot use their wrapping key. The same on this machine and on a cluster.
+//! Nodes that encrypt their disk and cannot use their wrapping key.
 
 use althing_types::text::printable;
 
 use super::finding::Finding;
-use super::store::location;
 use super::symptom::Symptom;
 use crate::status::{NamespaceStatus, NodeState, Platform};
 
@@ -16,7 +15,7 @@ pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
         let status = node.encryption.as_ref()?;
         // A server chooses parts of the message, which could contain terminal escape sequences.
         let why = printable(status.problem.as_ref()?);
-        let place = location(scene, node.name.to_string());
+        let place = node.name.to_string();
         let advice = format!("correct the Secret of spec.encryption, or Vault, as the message says; {arrives}");
         Some(if status.cipher.is_some() {
             Finding::warning(
@@ -42,7 +41,7 @@ mod tests {
     use althing_types::encryption::EncryptionStatus;
 
     use super::*;
-    use crate::status::tests::{node, observation};
+    use crate::testing::status::{node, observation};
 
     #[test]
     fn a_waiting_node_and_one_at_risk_are_told_apart() {

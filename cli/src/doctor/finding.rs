@@ -10,7 +10,7 @@ use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{field, wrap};
 
 /// The command that mends most problems of this machine.
-pub(super) const UP: &str = "althing up";
+pub const UP: &str = "althing up";
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -1,26 +1,13 @@
-//! Groups: quorum, forks, halted ledgers.
+//! Checks of whole groups: quorum, progress and membership.
 
-use althing_types::HaltCause;
+use althing_operator::governance::Stage;
+use althing_operator::status::ObjectStatus;
 use althing_types::store::StoreState;
 
 use super::finding::{Finding, UP};
-use super::manifests::Admission;
-use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
-use super::{genesis, log, store, undeclared};
-use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
-use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeHealth, Platform};
-
-/// Ends an advice to give up a ledger: a node with backups would restore the same one.
-const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
-/// How far the median of all clocks in a group is ahead of the node's, milliseconds.
-const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
-/// A node raises an alarm when its clock is further off (spec/ledger.md 2).
-const CLOCK_SKEW_MAX_MS: f64 = 5_000.0;
-/// The time of a group's last block, seconds since 1970.
-const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
-/// Further than any leader may be ahead of the other sealers.
-const BLOCK_AHEAD_SECONDS: f64 = 60.0;
+use super::undeclared;
+use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform, Verdict};
 
 /// Finds problems that show only across several nodes.
 pub(super) fn examine(scene: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
@@ -40,39 +27,25 @@ fn outside<'a>(
     group: &'a GroupState,
     admissions: &'a [Admission],
 ) -> impl Iterator<Item = Finding> + 'a {
+    let program = scene.place.program();
+    let apply = scene.place.apply_command();
     let declared = scene.members(group.id).filter(|(_, it)| it.declared);
-    declared.filter_map(|(node, member)| {
+    declared.filter_map(move |(node, member)| {
         let is_own = |it: &Admission| it.group == group.label() && it.node == node.name.as_str();
-        let vote_in = "have the committee vote it in: althing approvals lists the open votes";
+        let vote_in = format!("have the committee vote it in: {program} approvals lists the open votes");
         let (what, advice, command) = match member.role {
-            ChainRole::Joining => (Symptom::Joining, vote_in, "althing approvals"),
-            ChainRole::Removed if admissions.iter().any(is_own) => (Symptom::Rejoining, vote_in, "althing approvals"),
+            ChainRole::Joining => (Symptom::Joining, vote_in, format!("{program} approvals")),
+            ChainRole::Removed if admissions.iter().any(is_own) => (Symptom::Rejoining, vote_in, format!("{program} approvals")),
             ChainRole::Removed => (
                 Symptom::Removed,
-                "if that was agreed, give it the role Free in spec.agreed.members and run althing up; else ask the other agencies",
-                UP,
+                format!("if that was agreed, give it the role Free in spec.agreed.members and run {apply}; else ask the other agencies"),
+                UP.to_owned(),
             ),
             _ => return None,
         };
         let why = "it is neither sealer nor observer, so it gets no new blocks and serves no clients of the group";
         Some(Finding::warning(format!("{}, group {}", node.name, group.id), what, why, advice).mended_by(command))
     })
-}
-
-/// The forks that a node holds evidence of.
-pub(super) fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
-    let found = named(metrics, FORK).filter(|sample| sample.value > 0.0).map(|sample| {
-        let group = sample.label("group");
-        let height = sample.value;
-        Finding::problem(
-            format!("{node}, group {group}"),
-            Symptom::Forked { height: height as u64 },
-            format!("two different blocks are certified at that height; data/group{group}/fork-{height}.json holds both certificates"),
-            "stop the clients, call the other agencies and follow docs/operations/fork.md\n\
-             until then remove no node and no data: the nodes of the other branch may be honest",
-        )
-    });
-    found.collect()
 }
 
 /// If no node answers for the group, each has a finding of its own.
@@ -87,7 +60,7 @@ fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding
             quorum_advice(scene, group),
         );
         let mut hosts = scene.hosts(group.id);
-        if hosts.any(|(node, member)| member.role == ChainRole::Sealer && node.pid.is_none()) {
+        if hosts.any(|(node, member)| member.role == ChainRole::Sealer && !node.state.is_running()) {
             finding.mended_by(UP)
         } else {
             finding
@@ -97,6 +70,7 @@ fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding
 
 /// A group that stands still for a cause that does not show here, such as sealers elsewhere that do not reach each other.
 fn standstill(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
+    let program = scene.place.program();
     group.stands_still.then(|| {
         Finding::problem(
             format!("group {}", group.id),
@@ -105,7 +79,7 @@ fn standstill(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
                 "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow lines delay every round",
                 group.live.len(), group.sealers.len()
             ),
-            format!("ask the other agencies to run althing doctor\n{}", quorum_advice(scene, group)),
+            format!("ask the other agencies to run {program} doctor\n{}", quorum_advice(scene, group)),
         )
     })
 }
@@ -121,15 +95,18 @@ fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
         member.role == ChainRole::Sealer && (member.is_hosted() || node.state == NodeHealth::Suspended)
     });
     let steps = sealers.filter_map(|(node, member)| {
-        let step = match (node.pid, member.height) {
-            _ if node.state == NodeHealth::Suspended => "is suspended: remove spec.suspend, then althing up",
-            (None, _) => "is stopped: althing up starts it",
+        let step = match member.height {
+            _ if node.state == NodeHealth::Suspended => &format!("is suspended: remove spec.suspend, then {}", scene.place.apply_command()),
+            _ if !node.state.is_running() => match scene.place {
+                Platform::Machine => "is stopped: althing up starts it",
+                Platform::Cluster => "is stopped: see the finding about its pod",
+            },
             _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint, and does not vote until a peer supplies the missing blocks or a recovery gives them up (docs/operations/checkpoints.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
             _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
             _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits. If it had a data folder, put that back; if no quorum has one, see docs/operations/ledger-backups.md",
             _ if member.lacks_store() => "cannot write to its store: see the finding about it",
-            (Some(_), Some(_)) if !member.halted => return None,
+            Some(_) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",
         };
         Some(format!("{} {step}\n", node.name))
@@ -145,8 +122,9 @@ fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
     if steps.is_empty() {
         steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a place for the others\n");
     }
-    steps.push_str(
-        "If too many are permanently lost, the committee can recover the group with the others: althing recover",
+    steps += &format!(
+        "If too many are permanently lost, the committee can recover the group with the others: {} recover",
+        scene.place.program()
     );
     let mut hosts = scene.hosts(group.id);
     if hosts.any(|(_, member)| member.abstains || member.is_below_checkpoint()) {
@@ -166,182 +144,87 @@ fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
     steps
 }
 
-/// Checks the state that a node reports for its groups, and their files.
-pub(super) fn examine_member(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
-    let groups = &snapshot.node.process.groups;
-    let differs = groups.iter().filter_map(|group| genesis::examine(snapshot, group));
-    differs
-        .chain(forks(snapshot.name(), &snapshot.answer.samples))
-        .chain(halted(snapshot))
-        .chain(recovery_refused(snapshot))
-        .chain(clock_skew(snapshot.name(), &snapshot.answer.samples))
-        .chain(stopped(snapshot))
-        .chain(block_time_ahead(snapshot, jiff::Timestamp::now()))
-        .collect()
+/// Other agencies' sealers that own nodes do not see live, in groups that still make blocks. An own one has a finding of its own.
+pub(super) fn partners_down(scene: &NamespaceStatus) -> impl Iterator<Item = Finding> {
+    let running = scene
+        .groups
+        .iter()
+        .filter(|it| it.height.is_some() && matches!(it.verdict, Verdict::Well | Verdict::AtRisk));
+    running.filter_map(|group| {
+        let down = group.sealers.iter().filter(|id| !group.live.contains(id));
+        let down = down.filter_map(|id| match scene.node_by_id(id) {
+            Some(node) if node.is_own => None,
+            Some(node) => Some(format!("{} of {}", node.name, node.agency.as_ref()?)),
+            None => Some(id.short()),
+        });
+        let nodes: Vec<_> = down.collect();
+        let place = format!("group {}", group.id);
+        let why = liveness(group);
+        let advice = "call their agencies, and check the addresses and firewalls between you";
+        match group.verdict {
+            _ if nodes.is_empty() => None,
+            Verdict::AtRisk => Some(Finding::problem(place, Symptom::SealersDown { nodes }, why, advice)),
+            _ => Some(Finding::warning(place, Symptom::SealersDown { nodes }, why, advice)),
+        }
+    })
 }
 
-/// Groups that the node should run and does not, although it answers otherwise.
-fn stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
-    let is_stopped = |member: &&MemberState| {
-        let record = snapshot
-            .node
-            .folder
-            .join(format!("data/group{}/.group_status", member.group));
-        let word = std::fs::read_to_string(record).unwrap_or_default();
-        member.declared && member.height.is_none() && ["STOPPED", "DELETED"].contains(&word.trim())
-    };
-    let found = snapshot.report.groups.iter().filter(is_stopped).map(|member| {
-        let node = snapshot.name();
-        let group = member.group;
-        Finding::problem(
-            format!("{node}, group {group}"),
-            Symptom::GroupStopped,
-            "it was stopped or removed there by stopGroup or removeGroup, which althing up does not undo",
-            format!(
-                "althing console startGroup {node} {group}; a removed group needs recoverGroup {node} {group} first"
-            ),
+/// Groups that are too small to spare a sealer. The web console shows these as verdicts instead.
+pub(super) fn without_spare(scene: &NamespaceStatus) -> impl Iterator<Item = Finding> {
+    let small = scene
+        .groups
+        .iter()
+        .filter(|it| it.height.is_some() && it.verdict == Verdict::AtRisk && it.faults_tolerated == 0);
+    small.map(|group| {
+        let advice = "add sealers if it must go on while one is away";
+        Finding::warning(
+            format!("group {}", group.id),
+            Symptom::NoSpareSealer,
+            liveness(group),
+            advice,
         )
-        .mended_by(format!("althing console startGroup {node} {group}"))
-    });
-    found.collect()
+    })
 }
 
-/// A last block from the future: after a clock that ran fast was set right.
-fn block_time_ahead(snapshot: &NodeSnapshot<'_>, now: jiff::Timestamp) -> Vec<Finding> {
-    let found = snapshot.samples(BLOCK_TIME).filter_map(|sample| {
-        let ahead = sample.value - now.as_second() as f64;
-        (ahead > BLOCK_AHEAD_SECONDS).then(|| {
-            Finding::warning(
-                format!("{}, group {}", snapshot.name(), sample.label("group")),
-                Symptom::BlockTimeAhead { seconds: ahead as u64 },
-                "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
-                "set the clocks. Blocks go on. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
-            )
+fn liveness(group: &GroupState) -> String {
+    format!(
+        "{} of {} sealers live, {} are needed",
+        group.live.len(),
+        group.sealers.len(),
+        group.quorum
+    )
+}
+
+/// A node whose admission to a group is declared or voted on.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Admission {
+    pub group: String,
+    pub node: String,
+}
+
+pub(super) fn admissions(statuses: &[ObjectStatus]) -> Vec<Admission> {
+    let all = statuses.iter().flat_map(|status| {
+        admitted(status).map(|node| Admission {
+            group: status.object.name().to_owned(),
+            node: node.to_owned(),
         })
     });
-    found.collect()
+    all.collect()
 }
 
-fn halted(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
-    let halted = snapshot.samples(HALTED).filter(|sample| sample.value > 0.0);
-    // The finding about its store says more.
-    let has_fault = |group: &str| {
-        let mut members = snapshot.report.groups.iter();
-        members.any(|it| it.group.to_string() == group && it.store.as_ref().is_some_and(store::is_fault))
-    };
-    let found = halted.filter(|sample| !has_fault(sample.label("group"))).map(|sample| {
-        let group = sample.label("group");
-        let why = last_alarm(snapshot, "group_halted", group);
-        let restart = match snapshot.node.pid {
-            Some(pid) => format!("stop the node (kill {pid}) and run althing up"),
-            None => "run althing up".to_owned(),
-        };
-        let advice = match log::field(&why, "cause").and_then(|cause| cause.parse().ok()) {
-            Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
-            Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
-            Some(HaltCause::ProtocolVersion) => "install the release that the group's sealers run, and run althing up; the data are sound, leave them where they are".to_owned(),
-            Some(HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
-            Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/operations/checkpoints.md)"),
-            Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
-            Some(HaltCause::KeyUnavailable) => "correct the Secret of spec.encryption and run althing up, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are".to_owned(),
-            Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
-            Some(HaltCause::StoreRefused) => store::refused(Platform::Machine),
-            Some(HaltCause::Fenced) => store::fenced_on_machine(snapshot.report.pid, group),
-            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
-        };
-        Finding::problem(format!("{}, group {group}", snapshot.name()), Symptom::Halted, why, advice)
-    });
-    found.collect()
-}
-
-/// The last line of the node's log with an alarm of a group.
-fn last_alarm(snapshot: &NodeSnapshot<'_>, alarm: &str, group: &str) -> String {
-    let fields = [("alarm", alarm), ("group", group)];
-    match log::last_lines_with(&snapshot.node.folder, &snapshot.node.output, &fields, 1) {
-        none if none.is_empty() => "see its log".to_owned(),
-        line => line,
-    }
-}
-
-/// A recovery that changes nothing on this node.
-fn recovery_refused(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
-    let refused = snapshot.samples(RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);
-    let found = refused.map(|sample| {
-        let group = sample.label("group");
-        let why = last_alarm(snapshot, "recovery_refused", group);
-        Finding::problem(
-            format!("{}, group {group}", snapshot.name()),
-            Symptom::RecoveryRefused,
-            why,
-            format!(
-                "ask the other agencies which recovery the group went on by, if any: althing recover GROUP --recorded prints it there. Put that \
-                 document into spec.recovery of the Group, and remove any other, from conf/group.{group}.recovery too. Where this node has \
-                 gone on without it, stop the node and move data/group{group} away: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
-                 gone on, check the document with althing recover GROUP --document FILE"
-            ),
-        )
-    });
-    found.collect()
-}
-
-/// Reports the largest clock offset over all groups of the node.
-pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
-    let offsets = named(metrics, CLOCK_OFFSET);
-    let worst = offsets.max_by(|one, other| one.value.abs().total_cmp(&other.value.abs()))?;
-    if worst.value.abs() <= CLOCK_SKEW_MAX_MS {
-        return None;
-    }
-    let (direction, cost) = if worst.value > 0.0 {
-        (
-            "behind",
-            "with more than 15 s it rejects their blocks as being from the future",
-        )
-    } else {
-        (
-            "ahead of",
-            "with more than 15 s they refuse the blocks that it proposes",
-        )
-    };
-    Some(Finding::problem(
-        node,
-        Symptom::ClockSkew,
-        format!(
-            "it is {:.0} s {direction} the median of the clocks in group {}; {cost}",
-            worst.value.abs() / 1_000.0,
-            worst.label("group")
-        ),
-        "set the clock of its machine, and look at the machine's time service; the node needs no restart",
-    ))
+fn admitted(group: &ObjectStatus) -> impl Iterator<Item = &str> {
+    // An outdated entry is the one that admitted the node before its removal.
+    let open = group.facts.changes.iter().filter(|it| it.stage != Stage::StaleManifest);
+    let admitting = open.filter(|it| it.from == "Free" && it.to != "Free");
+    admitting.map(|it| it.subject.as_str())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::NodeFixture;
+    use althing_operator::severity::Severity;
+
     use super::*;
-    use crate::status::tests::{node, scene};
-
-    fn halted_by(cause: HaltCause, message: &str) -> Finding {
-        let log = format!(
-            "2026 ERROR group 1 has halted on this node: {message} group=1 alarm=\"group_halted\" cause={:?}\n",
-            cause.name()
-        );
-        let case = NodeFixture::new(
-            &log,
-            &[
-                "althing_group_halted{group=\"1\"} 1",
-                "althing_group_halted{group=\"2\"} 0",
-            ],
-        );
-        let findings = halted(&case.snapshot());
-        assert_eq!(findings.len(), 1);
-        findings.into_iter().next().unwrap()
-    }
-
-    #[test]
-    fn contradicted_checkpoint_needs_a_restart_and_may_need_an_empty_ledger() {
-        let advice = halted_by(HaltCause::Checkpoint, "").advice;
-        assert!(advice.contains("empty database") && advice.contains("kill 4711") && !advice.contains("sound"));
-    }
+    use crate::testing::status::{node, scene};
 
     #[test]
     fn sealer_below_its_checkpoint_is_not_said_to_have_lost_votes() {
@@ -361,70 +244,6 @@ mod tests {
             advice.starts_with("a is below its checkpoint") && advice.contains("--restored"),
             "{advice}"
         );
-    }
-
-    #[test]
-    fn block_time_is_reported_when_it_is_ahead_of_the_clock() {
-        let case = NodeFixture::new("", &["althing_block_timestamp_seconds{group=\"1\"} 29800"]);
-        let at = |second| block_time_ahead(&case.snapshot(), jiff::Timestamp::from_second(second).unwrap());
-        assert_eq!(at(29_790), []);
-        assert!(at(1_000)[0].what.contains("28800 s ahead"));
-    }
-
-    #[test]
-    fn advice_keeps_data_on_full_disk_and_moves_damaged_data() {
-        let full = halted_by(
-            HaltCause::DiskFull,
-            "append to the vote log: No space left on device (os error 28)",
-        );
-        assert!(full.why.contains("No space left"));
-        assert!(full.advice.contains("leave them where they are") && full.advice.contains("kill 4711"));
-        let reworded = halted_by(HaltCause::DiskFull, "any text");
-        assert_eq!(reworded.advice, full.advice);
-        let older = halted_by(HaltCause::Format, "the ledger has format 2");
-        assert!(older.advice.contains("leave them where they are"), "{older}");
-        let damaged = halted_by(HaltCause::Storage, "the data is corrupt: checksum mismatch");
-        assert!(damaged.advice.contains("move it away"), "{damaged}");
-        assert!(halted_by(HaltCause::Divergence, "").advice.contains("backups aside"));
-        let plain = halted_by(HaltCause::Configuration, "it is not encrypted, and the node is");
-        assert!(!plain.advice.contains("leave them"), "{plain}");
-    }
-
-    #[test]
-    fn a_recovery_that_is_not_followed_is_told_with_its_reason() {
-        let log = "2026 ERROR group 1 does not follow the recovery in group.1.recovery: seats of weight 1 signed it, 2 are needed; \
-                   the group continues unchanged alarm=\"recovery_refused\" group=1\n";
-        let case = NodeFixture::new(
-            log,
-            &[
-                "althing_recovery_refused{group=\"1\"} 1",
-                "althing_recovery_refused{group=\"2\"} 0",
-            ],
-        );
-        let findings = recovery_refused(&case.snapshot());
-        assert_eq!(findings.len(), 1);
-        assert!(findings[0].why.contains("2 are needed"), "{}", findings[0]);
-        assert!(findings[0].advice.contains("data/group1"), "{}", findings[0]);
-    }
-
-    #[test]
-    fn clock_skew_is_reported_once_with_its_effect() {
-        let cause = |of_1: &str, of_2: &str| {
-            let samples = [
-                format!("althing_clock_offset_milliseconds{{group=\"1\"}} {of_1}"),
-                format!("althing_clock_offset_milliseconds{{group=\"2\"}} {of_2}"),
-            ];
-            let case = NodeFixture::new("", &[&samples[0], &samples[1]]);
-            clock_skew("node-0", &case.snapshot().answer.samples).map(|finding| finding.why)
-        };
-        let behind = cause("299800", "300100").unwrap();
-        assert!(
-            behind.contains("300 s behind") && behind.contains("group 2"),
-            "{behind}"
-        );
-        let ahead = cause("-300000", "4").unwrap();
-        assert!(ahead.contains("300 s ahead of") && ahead.contains("refuse"), "{ahead}");
-        assert_eq!(cause("5000", "-5000"), None);
     }
 
     #[test]
@@ -473,5 +292,38 @@ mod tests {
             let found = examine(&scene, &[admission]);
             assert!(found[0].advice.contains(words), "{found:?}");
         }
+    }
+
+    #[test]
+    fn sealer_of_a_partner_is_named_when_it_is_down() {
+        let sealers = ["a", "b", "d", "e"];
+        let with_live = |count: usize| {
+            let own = node("a", Some(5), &sealers).with(|it| it.live = it.sealers[..count].iter().copied().collect());
+            partners_down(&scene(vec![own]))
+                .map(|it| it.severity)
+                .collect::<Vec<_>>()
+        };
+        assert_eq!([with_live(4), with_live(3)], [vec![], vec![Severity::Problem]]);
+    }
+
+    #[test]
+    fn only_sealer_of_a_group_is_a_warning() {
+        assert_eq!(without_spare(&scene(vec![node("a", Some(5), &["a"])])).count(), 1);
+    }
+
+    #[test]
+    fn only_an_open_change_from_free_is_an_admission() {
+        let changes = [
+            ("invited", "Free", "Observer", "Voting"),
+            ("removed", "Free", "Sealer", "StaleManifest"),
+            ("leaving", "Sealer", "Free", "Voting"),
+        ];
+        let changes = changes.map(|(subject, from, to, stage)| {
+            serde_json::json!({"id": "", "subject": subject, "from": from, "to": to, "votes": 1, "needed": 2, "stage": stage})
+        });
+        let status =
+            serde_json::json!({"object": {"group": "group-1"}, "conditions": [], "facts": {"changes": changes}});
+        let status: ObjectStatus = serde_json::from_value(status).unwrap();
+        assert_eq!(admitted(&status).collect::<Vec<_>>(), ["invited"]);
     }
 }

@@ -1,11 +1,10 @@
-//! Finds outdated checkpoints and missing old states. The checks are the same on this machine and on a cluster.
+//! Finds outdated checkpoints and missing old states.
 
 use althing_crds::NO_ARCHIVE_ANNOTATION;
 use althing_operator::controller::node::is_archive;
 use althing_operator::status::abridge_list;
 
 use super::finding::Finding;
-use super::store::location;
 use super::symptom::Symptom;
 use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
@@ -59,7 +58,7 @@ fn outdated_checkpoint(
         }
     };
     let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/operations/checkpoints.md)");
-    let place = location(scene, format!("{}, group {}", node.name, group.id));
+    let place = format!("{}, group {}", node.name, group.id);
     Some(Finding::warning(place, Symptom::CheckpointOutdated, why, advice))
 }
 
@@ -80,7 +79,7 @@ fn incomplete_archive(scene: &NamespaceStatus, node: &NodeState, member: &Member
         .states_from()
         .filter(|_| is_declared_archive(scene, node, member))?;
     Some(Finding::warning(
-        location(scene, format!("{}, group {}", node.name, member.group)),
+        format!("{}, group {}", node.name, member.group),
         Symptom::ArchiveIncomplete,
         format!("its states begin at block {first}, and the setting does not rebuild a ledger that exists"),
         "check that another member has all blocks, then give this node an empty ledger, so that it executes them (docs/operations/archive.md)",
@@ -93,7 +92,7 @@ fn missing_states(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding
         .min()?;
     scene.nodes_with_all_states(group.id).is_empty().then(|| {
         Finding::warning(
-            location(scene, format!("group {}", group.id)),
+            format!("group {}", group.id),
             Symptom::OldStatesMissing,
             format!("your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"),
             "bring back a member that has them, or add a node with spec.storage.archive: true while a member still has all blocks (docs/operations/archive.md)",
@@ -117,7 +116,7 @@ fn lost_archive(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> 
     };
     scene.archive_nodes(group.id).is_empty().then(|| {
         Finding::warning(
-            location(scene, format!("group {}", group.id)),
+            format!("group {}", group.id),
             Symptom::NoArchiveNode,
             format!("{what}, and the other members lose their old states with their disks"),
             format!("bring it back, or set spec.storage.archive: true on a member that still has all states{dismissal} (docs/operations/archive.md)"),
@@ -133,7 +132,7 @@ mod tests {
     use althing_types::{B256, Checkpoint, NodeId};
 
     use super::*;
-    use crate::status::tests::{TestNode, node, scene};
+    use crate::testing::status::{TestNode, node, scene};
 
     const FORMER: NodeId = NodeId::new([0xaa; 64]);
 

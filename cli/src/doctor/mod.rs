@@ -1,68 +1,91 @@
-//! `althing doctor`: reports each problem with its location, cause and remedy.
+//! `doctor`: reports each problem with its location, cause and remedy, and changes nothing.
 //!
-//! Each check examines one kind of cause and returns findings; nothing is changed.
+//! Both programs run the checks in this module. Each backend adds checks of its own files, processes or pods.
 
-pub(crate) mod backup;
+mod backup;
 pub(crate) mod bridge;
-mod certificate;
-mod conditions;
-mod disk;
-pub(crate) mod encryption;
+mod encryption;
 mod finding;
-mod genesis;
 mod group;
-pub(crate) mod history;
-mod local;
-pub(crate) mod log;
-mod manifests;
+mod history;
+mod log;
 mod network;
-mod process;
-mod remote;
-mod snapshot;
-pub(crate) mod store;
+mod node;
+mod store;
 mod symptom;
-#[cfg(test)]
-mod testing;
 mod undeclared;
 
 use std::io::{IsTerminal, stdout};
 
-use althing_local_edge::LocalView;
 use althing_operator::severity::Severity;
-use futures::future::try_join_all;
+use futures::{StreamExt, stream};
 
-pub use finding::Finding;
-pub(crate) use local::examine_local;
-pub use remote::examine_remote;
-pub use symptom::Symptom;
-
-use crate::args::GlobalArgs;
-use crate::state;
-use crate::status::StatusClient;
-use crate::status::command;
+use crate::backend::Backend;
+use crate::status::{NamespaceStatus, NodeState, Observation, Platform};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::terminal::wrap::COLUMNS;
 
-/// Examines every node; false when a problem was found.
-pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
-    let directory = state::directory(global)?;
-    let lookouts = command::lookouts(&LocalView::new(&directory))?;
-    let scenes = try_join_all(lookouts.iter().map(StatusClient::look)).await?;
-    let otherwise = match command::own_nodes(&scenes).count() {
-        0 => format!(
-            "no node runs from {}; start nodes with althing up -f DIR",
-            directory.display()
-        ),
-        nodes => format!("{nodes} nodes examined; nothing is wrong"),
+pub use finding::{Finding, UP};
+pub use symptom::Symptom;
+
+/// The number of nodes whose logs are read at the same time.
+const CONCURRENCY: usize = 16;
+
+/// Runs every check on a namespace, and returns the problems followed by the warnings.
+pub(crate) async fn examine(
+    backend: &dyn Backend,
+    observation: &Observation,
+    scene: &NamespaceStatus,
+) -> anyhow::Result<Vec<Finding>> {
+    let mut findings = group::examine(scene, &group::admissions(&observation.statuses));
+    let nodes: Vec<_> = scene
+        .own_nodes()
+        .map(|node| examine_node(backend, observation, scene, node))
+        .collect();
+    findings.extend(stream::iter(nodes).buffered(CONCURRENCY).concat().await);
+    findings.extend(group::partners_down(scene));
+    findings.extend(store::examine(scene));
+    findings.extend(backup::examine(scene));
+    findings.extend(history::examine(scene));
+    findings.extend(encryption::examine(scene));
+    findings.extend(bridge::examine(scene));
+    findings.extend(group::without_spare(scene));
+    if scene.place == Platform::Cluster {
+        for finding in &mut findings {
+            finding.location = format!("{} {}", scene.namespace, finding.location);
+            // The operator does by itself what this command does on a machine.
+            finding.commands.retain(|command| command != UP);
+        }
+    }
+    let of_platform = backend.examine(observation, scene, &findings).await?;
+    findings.extend(of_platform);
+    findings.sort_by_key(|finding| finding.severity);
+    Ok(findings)
+}
+
+async fn examine_node(
+    backend: &dyn Backend,
+    observation: &Observation,
+    scene: &NamespaceStatus,
+    node: &NodeState,
+) -> Vec<Finding> {
+    let metrics = observation.answers.get(&node.name).map_or(&[][..], |it| &it.samples);
+    // The log only adds details to what the metrics show, and not every user may read it.
+    let log = match metrics {
+        [] => String::new(),
+        _ => backend.log(&node.name).await.unwrap_or_default(),
     };
-    let small: Vec<_> = scenes.iter().flat_map(conditions::without_spare).collect();
-    let findings = scenes.into_iter().flat_map(|scene| scene.findings).chain(small);
-    show(findings.collect(), &otherwise, global.output)
+    node::examine(&node::NodeEvidence {
+        scene,
+        node,
+        metrics,
+        log: &log,
+    })
 }
 
 /// Prints the findings, the problems first, or else the line `otherwise`; false when there is a problem.
-pub fn show(mut findings: Vec<Finding>, otherwise: &str, format: Format) -> anyhow::Result<bool> {
+pub(crate) fn show(mut findings: Vec<Finding>, otherwise: &str, format: Format) -> anyhow::Result<bool> {
     findings.sort_by_key(|finding| finding.severity);
     match format {
         Format::Json => output::json(&findings)?,
@@ -75,4 +98,31 @@ pub fn show(mut findings: Vec<Finding>, otherwise: &str, format: Format) -> anyh
         }
     }
     Ok(findings.iter().all(|finding| finding.severity != Severity::Problem))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::backend::FakeBackend;
+    use crate::testing::status::{node, observation};
+
+    #[tokio::test]
+    async fn both_platforms_get_the_same_findings_with_their_own_commands() {
+        let mut seen = observation(vec![node("a", Some(7), &["a", "b"]), node("b", None, &[])]);
+        let samples = &mut seen.answers.get_mut("a").unwrap().samples;
+        samples.extend(crate::metrics::sample("althing_group_halted{group=\"1\"} 1"));
+        for platform in [Platform::Machine, Platform::Cluster] {
+            seen.place = platform;
+            let found = examine(&FakeBackend::default(), &seen, &NamespaceStatus::of(&seen))
+                .await
+                .unwrap();
+            let symptoms: Vec<_> = found.iter().map(|it| it.symptom.clone()).collect();
+            assert_eq!(symptoms, [Symptom::NoQuorum { live: 0, needed: 2 }, Symptom::Halted]);
+            assert_eq!(
+                format!("{found:?}").contains(UP),
+                platform == Platform::Machine,
+                "{found:?}"
+            );
+        }
+    }
 }

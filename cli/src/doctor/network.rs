@@ -2,37 +2,15 @@
 
 use super::finding::Finding;
 use super::log;
-use super::snapshot::NodeSnapshot;
 use super::symptom::Symptom;
 use crate::metrics::{FORK, Sample, named};
 
+/// The number of log lines that a finding quotes.
 const LAST_LINES: usize = 3;
 
-pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
-    let search = |fields: &[(&str, &str)]| {
-        log::last_lines_with(&snapshot.node.folder, &snapshot.node.output, fields, LAST_LINES)
-    };
-    let mut findings = refusals(snapshot.name(), &snapshot.answer.samples, search);
-    let is_alone = snapshot.report.peers.as_ref().is_some_and(|peers| peers.is_empty());
-    if is_alone && has_peers(snapshot) && snapshot.report.groups.iter().any(|it| it.height.is_some()) {
-        findings.push(Finding::problem(
-            snapshot.name(),
-            Symptom::NoPeers,
-            "none of the peers in its nodes.json answers, or they refuse it",
-            "look at the other nodes' findings; for nodes elsewhere check their address in the manifest and that their p2p port is reachable",
-        ));
-    }
-    findings
-}
-
-/// False for the only node of its consortium.
-fn has_peers(snapshot: &NodeSnapshot<'_>) -> bool {
-    let text = std::fs::read_to_string(snapshot.node.folder.join("nodes.json")).unwrap_or_default();
-    !althing_types::config::parse_nodes_json("nodes.json", &text).is_ok_and(|peers| peers.is_empty())
-}
-
-/// The refusals by a node and of it. `search` returns the last lines of its log that have all these fields.
-pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[(&str, &str)]) -> String) -> Vec<Finding> {
+/// Reports the peers that a node has refused and those that have refused it, with the log lines that name them.
+pub(super) fn refusals(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
+    let search = |fields: &[(&str, &str)]| log::last_lines_with(log, fields, LAST_LINES);
     let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
     let here = counted.map(|sample| {
         let reason = sample.label("reason");
@@ -150,24 +128,7 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::NodeFixture;
     use super::*;
-
-    #[test]
-    fn a_refused_peer_is_explained_with_the_line_that_names_it() {
-        let log = "2026 WARN peer refused peer=\"8da0ab3c\" reason=expired detail=\"it ended\" event=\"peer_refused\"\n2026 INFO other\n";
-        let metrics = [
-            "althing_network_refused_total{reason=\"expired\"} 3",
-            "althing_network_refused_total{reason=\"limit\"} 0",
-        ];
-        let case = NodeFixture::new(log, &metrics);
-        let [finding] = &examine(&case.snapshot())[..] else {
-            panic!("one reason was counted");
-        };
-        assert_eq!(finding.what, "refused peers 3 times since its start (expired)");
-        assert!(finding.why.starts_with("a certificate of the peer has expired") && finding.why.contains("8da0ab3c"));
-        assert!(finding.advice.contains("renew it"));
-    }
 
     #[test]
     fn every_known_reason_has_words_of_its_own() {

@@ -1,4 +1,4 @@
-//! Stores: the database servers that hold the ledgers of nodes. The same on this machine and on a cluster.
+//! Stores: the database servers that hold the ledgers of nodes.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -24,10 +24,19 @@ pub(super) fn refused(place: Platform) -> String {
 
 const FENCED: &str = "find the other process that has this node's key and store. If that one is to go on, stop this one for good. Otherwise end it";
 
-/// A restart alone does not help: the disk remembers that it was replaced.
-pub(super) fn fenced_on_machine(pid: Option<u32>, group: impl Display) -> String {
-    let kill = pid.map(|pid| format!(" (kill {pid})")).unwrap_or_default();
-    format!("{FENCED}, stop this one{kill}, move its data/group{group} away and run althing up")
+/// Returns the advice for a node whose database another process has claimed.
+pub(super) fn fenced(platform: Platform, node: &NodeState, group: impl Display) -> String {
+    let kill = node.pid.map(|pid| format!(" (kill {pid})")).unwrap_or_default();
+    match platform {
+        // A restart alone does not help, because the disk records that the node was replaced.
+        Platform::Machine => {
+            format!("{FENCED}, stop this one{kill}, move its data/group{group} away and run althing up")
+        }
+        Platform::Cluster => format!(
+            "{FENCED}, then kubectl -n {} delete pod {}-0",
+            node.namespace, node.name
+        ),
+    }
 }
 
 /// Whether the store keeps its group from running until something is repaired.
@@ -49,16 +58,9 @@ pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
     of_members.chain(shared).collect()
 }
 
-pub(super) fn location(scene: &NamespaceStatus, part: String) -> String {
-    match scene.place {
-        Platform::Machine => part,
-        Platform::Cluster => format!("{} {part}", scene.namespace),
-    }
-}
-
 fn of_member(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let store = member.store.as_ref()?;
-    let place = location(scene, format!("{}, group {}", node.name, member.group));
+    let place = format!("{}, group {}", node.name, member.group);
     let mut why = format!("{} at {}", store.engine, store.address);
     why.extend(store.percent.map(|percent| format!(": {percent} % are copied")));
     why.extend(store.message.as_ref().map(|message| format!(": {message}")));
@@ -70,13 +72,7 @@ fn of_member(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) ->
         StoreState::Unreachable => Finding::problem(place, Symptom::StoreUnavailable, why, UNAVAILABLE),
         StoreState::Refused => Finding::problem(place, Symptom::StoreRefused, why, refused(scene.place)),
         StoreState::Fenced => {
-            let advice = match scene.place {
-                Platform::Machine => fenced_on_machine(node.pid, member.group),
-                Platform::Cluster => format!(
-                    "{FENCED}, then kubectl -n {} delete pod {}-0",
-                    scene.namespace, node.name
-                ),
-            };
+            let advice = fenced(scene.place, node, member.group);
             Finding::problem(place, Symptom::Fenced, why, advice)
         }
         StoreState::Slow => Finding::warning(
@@ -110,7 +106,7 @@ fn shared(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
         .filter(|nodes| nodes.len() > group.faults_tolerated.max(1));
     let found = crowded.map(|nodes| {
         Finding::warning(
-            location(scene, format!("group {}", group.id)),
+            format!("group {}", group.id),
             Symptom::SealersShareStore { count: nodes.len() },
             format!(
                 "{} stop with it, and the group can lose {}",
@@ -126,7 +122,7 @@ fn shared(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::status::tests::{first_group, node, observation};
+    use crate::testing::status::{first_group, node, observation};
     use althing_operator::severity::Severity;
 
     /// Four sealers and the observer `c`, of which some have a store on a server.

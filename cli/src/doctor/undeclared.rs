@@ -6,6 +6,8 @@ use crate::status::{ChainRole, GroupState, MemberHealth, NamespaceStatus};
 
 /// Nodes that run the group without a manifest, and nodes that its chain lists and that do not run it.
 pub(super) fn examine(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
+    let program = scene.place.program();
+    let apply = scene.place.apply_command();
     let id = group.id;
     let unnamed = scene
         .hosts(id)
@@ -15,12 +17,12 @@ pub(super) fn examine(scene: &NamespaceStatus, group: &GroupState) -> Vec<Findin
         Finding::warning(
             format!("group {id}"),
             Symptom::Undeclared { nodes: unnamed },
-            "it was made by generateGroup, its genesis was copied there, or its Group was taken out; althing up does not guard its quorum in restarts",
+            "it was made by generateGroup, its genesis was copied there, or its Group was taken out; rolling restarts do not protect its quorum",
             if group.declared {
                 "name them in spec.agreed.members of the Group (docs/operations/changes.md), or vote them out; do not stop the group on a sealer".to_owned()
             } else {
                 format!(
-                    "put its Group back if it had one; a new Group needs another groupId. To end it, on each of them: althing console stopGroup NODE {id}, then removeGroup NODE {id}"
+                    "put its Group back if it had one; a new Group needs another groupId. To end it, on each of them: {program} console stopGroup NODE {id}, then removeGroup NODE {id}"
                 )
             },
         )
@@ -35,7 +37,7 @@ pub(super) fn examine(scene: &NamespaceStatus, group: &GroupState) -> Vec<Findin
             format!("{}, group {id}", node.name),
             Symptom::MemberLacksGroup,
             format!("it was voted in and has no conf/group.{id}.genesis, or the group was stopped there"),
-            format!("if it was stopped: althing console startGroup {} {id}, after recoverGroup if it was removed. Else name it in spec.agreed.members of the Group and run althing up, or vote it out", node.name),
+            format!("if it was stopped: {program} console startGroup {} {id}, after recoverGroup if it was removed. Else name it in spec.agreed.members of the Group and run {apply}, or vote it out", node.name),
         )
     });
     runs.into_iter().chain(lacking).collect()

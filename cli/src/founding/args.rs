@@ -59,7 +59,7 @@ pub enum Command<P: Args> {
 }
 
 impl<P: Args> Command<P> {
-    pub(super) const fn common(&self) -> &Common<P> {
+    pub const fn common(&self) -> &Common<P> {
         match self {
             Self::Init { common, .. }
             | Self::Invite { common, .. }
@@ -72,18 +72,18 @@ impl<P: Args> Command<P> {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Common<P: Args> {
+pub struct Common<P: Args> {
     /// Your folder of manifests, for Git
     #[arg(long, value_name = "DIR", default_value = "manifests")]
-    pub(super) dir: PathBuf,
+    pub dir: PathBuf,
     /// Only write the folder; repeat the command when it has been applied
     #[arg(long)]
     pub(super) no_apply: bool,
     /// How long to wait, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
-    pub(super) timeout: u64,
+    pub timeout: u64,
     #[command(flatten)]
-    pub(super) place: P,
+    pub options: P,
 }
 
 #[derive(Debug, Args)]

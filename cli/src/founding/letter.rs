@@ -19,7 +19,7 @@ const CHECKSUM: &str = "checksum";
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind")]
-pub(super) enum Letter {
+pub enum Letter {
     Invitation(Box<Invitation>),
     Application(Application),
     Welcome(Welcome),
@@ -27,66 +27,66 @@ pub(super) enum Letter {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Invitation {
-    pub(super) from: AgencyName,
-    pub(super) to: AgencyName,
-    pub(super) expires: Timestamp,
-    pub(super) terms: Terms,
+pub struct Invitation {
+    pub from: AgencyName,
+    pub to: AgencyName,
+    pub expires: Timestamp,
+    pub terms: Terms,
     /// The Agencies and Nodes of the members.
-    pub(super) objects: Vec<Value>,
+    pub objects: Vec<Value>,
 }
 
 /// Not a whole Consortium, whose template would let the registrar choose metadata in another company's cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Terms {
-    pub(super) consortium: ConsortiumName,
-    pub(super) chain_id: i64,
-    pub(super) cryptography: Cryptography,
-    pub(super) trust: Trust,
+pub struct Terms {
+    pub consortium: ConsortiumName,
+    pub chain_id: i64,
+    pub cryptography: Cryptography,
+    pub trust: Trust,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) revocations: Option<Revocations>,
-    pub(super) group: GroupName,
+    pub revocations: Option<Revocations>,
+    pub group: GroupName,
     /// The Group's spec: with the hash of its genesis, or a draft that lacks the invited agency.
-    pub(super) spec: Value,
+    pub spec: Value,
 }
 
 impl Terms {
     /// Whether the invited agency goes into the genesis.
-    pub(super) fn is_founding(&self) -> bool {
+    pub fn is_founding(&self) -> bool {
         self.spec["genesis"]["hash"].is_null()
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Application {
-    pub(super) from: AgencyName,
+pub struct Application {
+    pub from: AgencyName,
     /// [`Invitation::id`]. Unsigned, and only for a clear error: the phrase of the application covers it.
-    pub(super) invitation: B256,
+    pub invitation: B256,
     /// A founder's nodes in the genesis.
-    pub(super) sealers: Vec<NodeName>,
+    pub sealers: Vec<NodeName>,
     /// Its Agency and Nodes, signed by the key of its request.
-    pub(super) objects: Vec<Value>,
+    pub objects: Vec<Value>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Welcome {
-    pub(super) from: AgencyName,
-    pub(super) to: AgencyName,
-    pub(super) group: GroupName,
-    pub(super) certificate: String,
+pub struct Welcome {
+    pub from: AgencyName,
+    pub to: AgencyName,
+    pub group: GroupName,
+    pub certificate: String,
     /// The registrar's Agencies, with their signed genesis hashes and checkpoints, and their Nodes.
-    pub(super) objects: Vec<Value>,
+    pub objects: Vec<Value>,
 }
 
 impl Invitation {
-    pub(super) fn id(&self) -> B256 {
+    pub fn id(&self) -> B256 {
         digest(&json!(self))
     }
 
-    pub(super) fn check_date(&self, now: Timestamp) -> anyhow::Result<()> {
+    pub fn check_date(&self, now: Timestamp) -> anyhow::Result<()> {
         ensure!(
             now <= self.expires,
             "the invitation of {to} expired at {}; {} runs `invite {to}` again, and {to} answers the new one with `join`",
@@ -104,7 +104,7 @@ fn digest(value: &Value) -> B256 {
 
 impl Letter {
     /// Its name, its recipient and the command that takes it.
-    pub(super) fn route(&self) -> (&'static str, &str, &'static str) {
+    pub fn route(&self) -> (&'static str, &str, &'static str) {
         match self {
             Self::Invitation(it) => ("an invitation", it.to.as_str(), "join"),
             Self::Application(_) => ("an application", "the registrar", "admit"),
@@ -113,12 +113,12 @@ impl Letter {
     }
 
     /// The error of a command that takes another kind.
-    pub(super) fn misplaced(&self) -> anyhow::Error {
+    pub fn misplaced(&self) -> anyhow::Error {
         let (kind, reader, command) = self.route();
         anyhow!("this file is {kind}, which {reader} gives to `{command}`; the order is invite, join, admit, accept")
     }
 
-    pub(super) fn to_text(&self) -> anyhow::Result<String> {
+    pub fn to_text(&self) -> anyhow::Result<String> {
         let mut value = serde_json::to_value(self)?;
         value[CHECKSUM] = json!(digest(&value));
         let (kind, reader, command) = self.route();
@@ -130,7 +130,7 @@ impl Letter {
         Ok(text)
     }
 
-    pub(super) fn read(text: &str) -> anyhow::Result<Self> {
+    pub fn read(text: &str) -> anyhow::Result<Self> {
         ensure!(
             text.len() <= FILE_BYTES_MAX,
             "the file has more than {FILE_BYTES_MAX} bytes, which no invitation, application or welcome has"

@@ -12,11 +12,11 @@ use crate::bundle::inspect::phrase;
 
 const DIGITS: usize = 30;
 /// In an applicant's folder: the phrase for the registrar.
-pub(super) const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
+pub const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
 
 /// Six groups of five digits.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Phrase(String);
+pub struct Phrase(String);
 
 /// The error for a text that does not consist of exactly thirty digits.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,7 +45,7 @@ impl fmt::Display for Phrase {
 impl Phrase {
     /// Over an agency's name, key and account, as `bundle inspect` shows it. The registrar's also covers the chain certificates, which
     /// are given only for it.
-    pub(super) fn of(name: &str, agency: &Agency, roots: &[String]) -> anyhow::Result<Self> {
+    pub fn of(name: &str, agency: &Agency, roots: &[String]) -> anyhow::Result<Self> {
         let (certificate, request, account) = match (&agency.spec.external, &agency.status) {
             (Some(it), _) => (&it.certificate, &it.certificate_signing_request, &it.governance_account),
             (None, Some(it)) => (&it.certificate, &it.certificate_signing_request, &it.governance_account),
@@ -71,7 +71,7 @@ impl Phrase {
     }
 
     /// The phrase of an application: over the applicant's own, and the invitation as it saw it. Nothing else authenticates that.
-    pub(super) fn answering(&self, invitation: B256) -> Self {
+    pub fn answering(&self, invitation: B256) -> Self {
         Self(phrase(&format!("{self} answers {invitation}"), None, None))
     }
 }

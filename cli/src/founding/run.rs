@@ -1,8 +1,9 @@
-//! Carries the commands out: checks first, then the folder, the site, and the file for the other side.
+//! Carries the commands out: checks first, then the folder, the backend, and the file for the other side.
 
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_operator::manifest::FILE_BYTES_MAX;
@@ -14,12 +15,13 @@ use serde::Serialize;
 
 use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, InitArgs, InviteArgs, JoinArgs};
 use super::folder::{DRAFT, Folder, INVITED};
-use super::init::FIRST_GROUP;
+use super::init::{self, FIRST_GROUP};
 use super::letter::{Invitation, Letter};
 use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::View;
-use super::{Site, applicant, approve, init, registrar};
-use crate::status::{Approval, Platform};
+use super::{applicant, approve, registrar};
+use crate::backend::Backend;
+use crate::status::{Approval, Platform, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::progress::Progress;
 use crate::terminal::wrap::{WIDTH, wrap};
@@ -32,7 +34,7 @@ const PHRASE_FILE: &str = "phrase.txt";
 
 /// The result of a command.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Report {
+pub struct Report {
     /// The files of the folder that are new or changed.
     written: Vec<PathBuf>,
     notes: Vec<String>,
@@ -49,8 +51,8 @@ pub(super) struct Report {
 #[error("{0}")]
 struct NotApplied(String);
 
-struct Session<'a, S> {
-    site: &'a S,
+struct Session<'a> {
+    backend: &'a Arc<dyn Backend>,
     dir: &'a Path,
     applies: bool,
     timeout: Duration,
@@ -60,8 +62,8 @@ struct Session<'a, S> {
 }
 
 /// Runs a command, and prints the next step.
-pub async fn run<P: Args>(site: &impl Site, command: &Command<P>, format: Format) -> anyhow::Result<bool> {
-    let report = Box::pin(carry_out(site, command)).await?;
+pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, format: Format) -> anyhow::Result<bool> {
+    let report = Box::pin(carry_out(backend, command)).await?;
     if format == Format::Json {
         return output::json(&report).map(|()| true);
     }
@@ -75,10 +77,11 @@ pub async fn run<P: Args>(site: &impl Site, command: &Command<P>, format: Format
     output::text(&lines.map(|line| line + "\n").collect::<String>()).map(|()| true)
 }
 
-pub(super) async fn carry_out<P: Args>(site: &impl Site, command: &Command<P>) -> anyhow::Result<Report> {
+/// Runs a command, and returns its report without printing it.
+pub async fn carry_out<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>) -> anyhow::Result<Report> {
     let common = command.common();
     let mut session = Session {
-        site,
+        backend,
         dir: &common.dir,
         applies: !common.no_apply,
         timeout: Duration::from_secs(common.timeout),
@@ -111,7 +114,7 @@ fn read_letter(path: &Path) -> anyhow::Result<Letter> {
     Letter::read(&String::from_utf8_lossy(&bytes)).with_context(|| path.display().to_string())
 }
 
-impl<S: Site> Session<'_, S> {
+impl Session<'_> {
     fn note(&mut self, text: String) {
         self.report.notes.push(text);
     }
@@ -121,11 +124,11 @@ impl<S: Site> Session<'_, S> {
     }
 
     async fn view(&self) -> anyhow::Result<View> {
-        let applied = self.site.applied().await?;
+        let applied = self.backend.applied().await?;
         let folder = Folder::load(self.dir, applied.namespace.clone())?;
         let mut received = vec![];
         for agency in &self.senders {
-            let text = self.site.received(agency).await?.unwrap_or_default();
+            let text = self.backend.received(agency).await?.unwrap_or_default();
             received.extend(documents(&text).into_iter().map(|(_, object)| object));
         }
         View::new(folder, applied, received, Timestamp::now())
@@ -136,7 +139,9 @@ impl<S: Site> Session<'_, S> {
         let edited = view.with(folder)?;
         self.report.written.extend(edited.folder.save(&view.folder, self.dir)?);
         if self.applies {
-            Box::pin(self.site.apply(self.dir, &edited.objects_to_apply(), until_blocks)).await?;
+            self.backend
+                .apply(self.dir, &edited.objects_to_apply(), until_blocks)
+                .await?;
         }
         Ok(())
     }
@@ -156,7 +161,7 @@ impl<S: Site> Session<'_, S> {
             }
             if started.elapsed() >= self.timeout {
                 let seconds = self.timeout.as_secs();
-                let program = self.site.place().program();
+                let program = self.backend.platform().program();
                 break Err(anyhow::anyhow!(
                     "after {seconds} s this is still waited for: {why}. `{program} doctor` may say why; repeat this command to go on"
                 ));
@@ -164,8 +169,8 @@ impl<S: Site> Session<'_, S> {
             progress.waiting_since(started, &format!("waiting: {why}"));
             tokio::time::sleep(POLL_INTERVAL).await;
             // No operator runs on a machine between two commands.
-            if self.site.place() == Platform::Machine {
-                Box::pin(self.site.apply(self.dir, &[], false)).await?;
+            if self.backend.platform() == Platform::Machine {
+                self.backend.apply(self.dir, &[], false).await?;
             }
         };
         progress.finish();
@@ -174,7 +179,7 @@ impl<S: Site> Session<'_, S> {
 
     /// Waits for the own nodes, and for a quorum of the group if one is given.
     async fn until_running(&self, group: Option<&str>) -> anyhow::Result<View> {
-        let is_cluster = self.site.place() == Platform::Cluster;
+        let is_cluster = self.backend.platform() == Platform::Cluster;
         let running = self.until(|view| {
             view.check_ready("Agency", view.own_agency()?.0.as_str())?;
             if is_cluster {
@@ -223,13 +228,13 @@ impl<S: Site> Session<'_, S> {
 
     /// A command as its user types it here.
     fn command(&self, view: &View, words: &str) -> String {
-        let program = self.site.place().program();
+        let program = self.backend.platform().program();
         let namespace = &view.known.namespace;
         format!("{program} {words} -n {namespace} --dir {}", self.dir.display())
     }
 
     fn status_command(&self, view: &View) -> String {
-        match self.site.place() {
+        match self.backend.platform() {
             Platform::Machine => "althing status".to_owned(),
             Platform::Cluster => format!("kubectl althing status -n {}", view.known.namespace),
         }
@@ -240,7 +245,12 @@ impl<S: Site> Session<'_, S> {
         let mut random = [0; 4];
         getrandom::fill(&mut random).map_err(|error| anyhow::anyhow!("draw a chain id: {error}"))?;
         let chain_id = 100_000 + i64::from(u32::from_be_bytes(random) % 900_000);
-        let folder = init::init(&view, args, (self.site.place(), self.site.first_port()), chain_id)?;
+        let folder = init::init(
+            &view,
+            args,
+            (self.backend.platform(), self.backend.first_port()),
+            chain_id,
+        )?;
         let group = folder.get("Group", FIRST_GROUP).is_ok().then_some(FIRST_GROUP);
         self.commit(&view, folder, group.is_some()).await?;
         let view = self.until_running(group).await?;
@@ -283,7 +293,12 @@ impl<S: Site> Session<'_, S> {
         };
         let out = self.outbox(args.out.as_deref(), &invitation.to, "application")?;
         let view = self.view().await?;
-        let folder = applicant::join(&view, &invitation, args, (self.site.place(), self.site.first_port()))?;
+        let folder = applicant::join(
+            &view,
+            &invitation,
+            args,
+            (self.backend.platform(), self.backend.first_port()),
+        )?;
         self.note(terms(&invitation));
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
@@ -418,7 +433,7 @@ impl<S: Site> Session<'_, S> {
 
     /// Casts the own votes that are missing, and returns the seats that have yet to vote.
     async fn vote(&self, agency: &AgencyName, requests: &approve::Requests) -> anyhow::Result<Vec<String>> {
-        let lookout = self.site.lookout().await?;
+        let lookout = StatusClient::new(Arc::clone(self.backend));
         let started = Instant::now();
         let is_asked = |it: &&Approval| {
             let is_subject =

@@ -19,7 +19,7 @@ pub(super) struct View {
     /// The folder's objects with the statuses of the applied ones, and the applied objects that the folder lacks.
     pub(super) known: NamespaceManifests,
     pub(super) applied: NamespaceManifests,
-    /// The objects of [`super::Site::received`].
+    /// The objects of [`crate::backend::Backend::received`].
     pub(super) received: Vec<Value>,
     pub(super) now: Timestamp,
 }

@@ -18,7 +18,7 @@ use crate::terminal::output::{self, Format};
 const FILE_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+pub enum Command {
     /// Print spec.genesis.accounts from a genesis file of geth or Besu, or a chain specification of Parity
     Accounts {
         /// The JSON file; - is the standard input
@@ -26,7 +26,7 @@ pub(crate) enum Command {
     },
 }
 
-pub(crate) fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
+pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let Command::Accounts { file } = command;
     let imported = read(file).and_then(|text| alloc::import(&text));
     let imported = imported.with_context(|| file.display().to_string())?;

@@ -28,7 +28,7 @@ const NOT_CONVERTED: &str =
     "Keys and ledgers are not converted: every node and agency gets new keys, and every group begins at block 0.";
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+pub enum Command {
     /// Write manifests from the folders of FISCO BCOS 2.x's build_chain.sh or generator; keys and ledgers are not converted
     Fisco {
         /// A folder with the folders of all nodes below it
@@ -43,7 +43,7 @@ pub(crate) enum Command {
     },
 }
 
-pub(crate) fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
+pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let Command::Fisco { folder, out, name } = command;
     let name = ConsortiumName::new(name.as_str()).context("--name")?;
     let found = scan::scan(folder)?;

@@ -13,6 +13,8 @@ use crate::describe_error;
 use crate::status::Platform;
 use crate::terminal::output;
 
+/// The heading under which `--help` lists the options of every command.
+pub const GLOBAL_OPTIONS: &str = "Global options";
 /// The first argument with which `kubectl_complete-althing` asks for candidates.
 const COMPLETE: &str = "__complete";
 /// The examples that a program's own help shows; each command has the rest.

@@ -1,6 +1,5 @@
 //! `sdk`: hands out the folder that an agency's applications connect with. Both programs gather its files, and the rest is here.
 
-pub(crate) mod local;
 mod revoked;
 
 use std::collections::BTreeMap;

@@ -127,6 +127,17 @@ impl BridgeVerdict {
 }
 
 impl BridgeState {
+    /// Returns whether none of the namespace's agents is known to have a problem. No agent runs before the bridge is deployed.
+    pub fn is_ready(&self) -> bool {
+        let is_ready = |it: &SignerState| {
+            matches!(
+                it.state,
+                AgentHealth::Works | AgentHealth::Suspended | AgentHealth::Unknown
+            )
+        };
+        self.verdict == BridgeVerdict::NotDeployed || self.own_signers().all(is_ready)
+    }
+
     pub fn own_signers(&self) -> impl Iterator<Item = &SignerState> {
         self.signers.iter().filter(|it| it.state != AgentHealth::External)
     }
@@ -268,41 +279,9 @@ fn sentence(text: &str) -> String {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
-    use std::sync::Arc;
-
-    use althing_operator::manifest::NamespaceManifests;
-    use serde_json::json;
-
+mod tests {
     use super::*;
-    use crate::status::{NamespaceStatus, OwnAgent};
-
-    /// A bridge of three own agents, of which two must sign. Each reports these causes, or is stopped.
-    pub(crate) fn scene(causes: [Option<&[Cause]>; 3]) -> NamespaceStatus {
-        let mut seen = crate::status::tests::observation(vec![]);
-        let name = BridgeName::new("rlc").unwrap();
-        let agencies = ["a", "b", "c"];
-        let spec = json!({
-            "group": "group-1", "foreign": {"group": "group-2"}, "token": {"address": ""}, "threshold": 2,
-            "signers": agencies.map(|it| json!({"agency": it})), "contracts": {"foreign": "", "home": ""},
-        });
-        let mut manifests = NamespaceManifests::new(seen.index.namespace.clone());
-        let manifest = althing_crds::v1alpha1::Bridge::new("rlc", serde_json::from_value(spec).unwrap());
-        manifests.bridges.insert(name.clone(), manifest);
-        seen.manifests = Some(Arc::new(manifests));
-        for (agency, causes) in agencies.into_iter().zip(causes) {
-            let problem = |cause: &Cause| json!({"cause": cause, "message": "it \u{1b}says", "remedy": "mend it"});
-            let report = causes.map(|causes| {
-                let problems: Vec<_> = causes.iter().map(problem).collect();
-                let token = json!({"symbol": "R\u{202e}C", "decimals": 9});
-                serde_json::from_value(json!({"problems": problems, "token": token, "sums": {}})).unwrap()
-            });
-            let report = report.ok_or_else(|| Unreachable::Stopped(String::new()));
-            let key = AgentName::new(name.clone(), AgencyName::new(agency).unwrap());
-            seen.agents.insert(key, OwnAgent { log: None, report });
-        }
-        NamespaceStatus::of(&seen)
-    }
+    use crate::testing::status::bridge_status;
 
     #[test]
     fn verdict_follows_the_agents_that_can_sign() {
@@ -319,13 +298,13 @@ pub(crate) mod tests {
             ([Some(&[Unreconciled]); 3], BridgeVerdict::Stopped),
             ([fine, fine, Some(&[Deficit])], BridgeVerdict::Deficit),
         ] {
-            assert_eq!(scene(causes).bridges[0].verdict, verdict, "{causes:?}");
+            assert_eq!(bridge_status(causes).bridges[0].verdict, verdict, "{causes:?}");
         }
     }
 
     #[test]
     fn suspended_agents_sign_nothing_and_are_no_fault() {
-        let mut bridge = scene([Some(&[]); 3]).bridges.remove(0);
+        let mut bridge = bridge_status([Some(&[]); 3]).bridges.remove(0);
         let verdicts = [BridgeVerdict::Well, BridgeVerdict::Stopped, BridgeVerdict::Suspended];
         for (index, verdict) in verdicts.into_iter().enumerate() {
             bridge.signers[index].state = AgentHealth::Suspended;
@@ -335,7 +314,7 @@ pub(crate) mod tests {
 
     #[test]
     fn texts_of_contracts_and_endpoints_are_escaped() {
-        let scene = scene([Some(&[Cause::NoGas]); 3]);
+        let scene = bridge_status([Some(&[Cause::NoGas]); 3]);
         let bridge = &scene.bridges[0];
         assert_eq!(bridge.token.as_ref().unwrap().symbol, "R\\u202eC");
         assert_eq!(bridge.signers[0].problems[0].message, "it \\u001bsays");

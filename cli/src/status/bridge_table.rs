@@ -6,7 +6,11 @@ use crate::terminal::paint::{Painter, Style};
 use crate::terminal::table::{Table, or_dash};
 
 /// A row for each bridge, under the name that is given with it. Empty without any.
-pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width: usize, paint: Painter) -> String {
+pub(super) fn text<'a>(
+    bridges: impl Iterator<Item = (String, &'a BridgeState)>,
+    width: usize,
+    paint: Painter,
+) -> String {
     let mut table = Table::new(&["BRIDGE", "AGENTS", "THRESHOLD", "LOCKED", "UNDER WAY", "VERDICT"]);
     for (name, bridge) in bridges {
         let locked = bridge.sums.zip(bridge.token.as_ref());
@@ -33,24 +37,16 @@ pub fn text<'a>(bridges: impl Iterator<Item = (String, &'a BridgeState)>, width:
     table.fitted(width, paint)
 }
 
-/// Whether all own agents work or are suspended. None runs before the deployment.
-pub(crate) fn is_ready(bridge: &BridgeState) -> bool {
-    bridge.verdict == BridgeVerdict::NotDeployed
-        || bridge
-            .own_signers()
-            .all(|it| matches!(it.state, AgentHealth::Works | AgentHealth::Suspended))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::status::bridge::tests::scene;
+    use crate::testing::status::bridge_status;
 
     #[test]
     fn row_counts_the_agents_that_work() {
-        let scene = scene([Some(&[]), Some(&[]), None]);
+        let scene = bridge_status([Some(&[]), Some(&[]), None]);
         let text = text(scene.bridges.iter().map(|it| ("rlc".to_owned(), it)), 80, Painter::OFF);
         assert!(text.contains("rlc     2 of 3  2 of 3     0 R"), "{text}");
-        assert!(text.ends_with("an agent fails\n") && !is_ready(&scene.bridges[0]));
+        assert!(text.ends_with("an agent fails\n") && !scene.bridges[0].is_ready());
     }
 }

@@ -49,6 +49,7 @@ impl NamespaceStatus {
             edition: observation.edition,
             agencies: observation.agencies(&groups),
             bridges: bridge::all(observation),
+            objects: super::object::all(observation),
             certificates: certificate::all(observation),
             approvals: approvals.collect(),
             nodes,
@@ -292,7 +293,7 @@ impl Observation {
         let members = || nodes.iter().filter_map(|node| Some((node, node.member(id)?)));
         // Peers count a node that hangs for some seconds more.
         let down = members().filter(|(node, member)| {
-            let was_asked = node.is_own && node.silence.as_ref().is_none_or(|it| it.is_conclusive());
+            let was_asked = node.is_own && !node.is_hidden();
             was_asked && member.role == ChainRole::Sealer && !member.can_vote()
         });
         let down: BTreeSet<NodeId> = down.filter_map(|(node, _)| node.node_id).collect();

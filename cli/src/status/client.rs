@@ -1,27 +1,27 @@
 //! Looks at a namespace through a backend, reads its chains and submits its transactions.
 
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_operator::governance::{Act, ChainView, rpc, sign_acts};
 use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow};
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use serde_json::Value;
 
-use super::backend::Backend;
 use super::model::{ChainRole, MemberHealth, NamespaceStatus, Verdict};
 use super::observation::{Gap, NodeHealth, Observation};
+use crate::backend::{Access, Backend};
 use crate::describe_error;
-use crate::doctor::{Finding, Symptom};
+use crate::doctor::{self, Finding, Symptom};
 
 /// Findings are kept so long while no state changes: the checks write to disks and read logs.
 const DIAGNOSIS_AGE_MAX: Duration = Duration::from_secs(10);
 
 /// A namespace, to look at repeatedly. All its futures are `Send`.
 pub struct StatusClient {
-    backend: Box<dyn Backend>,
+    backend: Arc<dyn Backend>,
     diagnosis: Mutex<Option<Diagnosis>>,
 }
 
@@ -37,6 +37,7 @@ struct States {
     nodes: Vec<(NodeHealth, bool)>,
     members: Vec<(ChainRole, MemberHealth)>,
     groups: Vec<(Verdict, usize)>,
+    bridges: Vec<Finding>,
 }
 
 impl States {
@@ -46,6 +47,7 @@ impl States {
             nodes: scene.nodes.iter().map(|it| (it.state, it.silence.is_some())).collect(),
             members: members.map(|it| (it.role, it.health)).collect(),
             groups: scene.groups.iter().map(|it| (it.verdict, it.live.len())).collect(),
+            bridges: doctor::bridge::examine(scene),
         }
     }
 }
@@ -57,9 +59,9 @@ impl fmt::Debug for StatusClient {
 }
 
 impl StatusClient {
-    pub fn new(backend: impl Backend + 'static) -> Self {
+    pub fn new(backend: Arc<dyn Backend>) -> Self {
         Self {
-            backend: Box::new(backend),
+            backend,
             diagnosis: Mutex::default(),
         }
     }
@@ -80,11 +82,7 @@ impl StatusClient {
         scene.findings = match kept {
             Some(findings) => findings,
             None => {
-                let mut findings = self.backend.diagnose(&observation, &scene).await?;
-                findings.extend(crate::doctor::store::examine(&scene));
-                findings.extend(crate::doctor::backup::examine(&scene));
-                findings.extend(crate::doctor::history::examine(&scene));
-                findings.extend(crate::doctor::encryption::examine(&scene));
+                let mut findings = doctor::examine(self.backend(), &observation, &scene).await?;
                 // A scene has these as verdicts.
                 findings.retain(|finding| finding.symptom != Symptom::NoSpareSealer);
                 *diagnosis() = Some(Diagnosis {
@@ -95,9 +93,6 @@ impl StatusClient {
                 findings
             }
         };
-        // These read nothing, and so are never old.
-        scene.findings.extend(crate::doctor::bridge::examine(&scene));
-        scene.findings.sort_by_key(|finding| finding.severity);
         Ok(scene)
     }
 
@@ -106,7 +101,13 @@ impl StatusClient {
         Ok(NamespaceStatus::of(&self.observe().await?))
     }
 
-    async fn observe(&self) -> anyhow::Result<Observation> {
+    /// Fetches the statuses of several namespaces concurrently.
+    pub async fn fetch_all(clients: &[Self]) -> anyhow::Result<Vec<NamespaceStatus>> {
+        try_join_all(clients.iter().map(Self::glance)).await
+    }
+
+    /// Observes the namespace, and adds each group's governance state.
+    pub(crate) async fn observe(&self) -> anyhow::Result<Observation> {
         let mut observation = self.backend.observe().await?;
         let ids = observation.group_ids();
         let asked: Vec<_> = ids.iter().map(|id| self.fetch_chain(&observation, *id)).collect();
@@ -130,7 +131,7 @@ impl StatusClient {
         let attempts = async {
             let mut outcome = Ok(None);
             for node in &nodes {
-                let answer = self.backend.post(node, &path, &request).await;
+                let answer = self.backend.post(node, &path, &request, Access::Public).await;
                 match answer.and_then(|answer| Ok(rpc::parse_state(&answer)?)) {
                     Ok(view) => return Ok(Some(view)),
                     Err(error) => outcome = outcome.and_then(|_| Err(error.context(format!("ask Node {node}")))),
@@ -148,7 +149,10 @@ impl StatusClient {
     pub async fn read(&self, scene: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         let source = scene.group(group).and_then(|found| found.source.as_ref());
         let node = source.with_context(|| format!("no member of group {group} in {} answers", scene.namespace))?;
-        let answer = self.backend.post(node, &format!("/group/{group}"), request).await;
+        let answer = self
+            .backend
+            .post(node, &format!("/group/{group}"), request, Access::Public)
+            .await;
         answer.with_context(|| format!("ask Node {node}"))
     }
 
@@ -166,7 +170,7 @@ impl StatusClient {
         hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
         let mut refused = None;
         for (node, _) in hosts {
-            let answer = self.backend.post(&node.name, &path, &request).await;
+            let answer = self.backend.post(&node.name, &path, &request, Access::Public).await;
             match answer.and_then(|answer| Ok(rpc::parse_submission(&answer, 1)?)) {
                 Ok(()) => return Ok(hash),
                 Err(error) => {

@@ -7,33 +7,31 @@
 //! ```
 
 mod approval;
-mod backend;
-pub(crate) mod bridge;
-pub mod bridge_table;
+mod bridge;
+mod bridge_table;
 mod build;
 mod certificate;
 mod client;
-pub mod command;
 mod disk;
 mod index;
-pub(crate) mod local;
 mod model;
+mod object;
 mod observation;
+pub mod render;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 
 pub use approval::Approval;
-pub use backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend, Pending};
 pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 pub use certificate::Certificate;
 pub use client::StatusClient;
 pub use disk::DiskForecast;
 pub use index::NamespaceIndex;
-pub use local::LocalBackend;
 pub use model::{
     AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,
     protocol_name,
 };
+pub use object::{ObjectState, ObjectSummary, Phase, object_state};
 pub use observation::{
     Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Platform,
     Unreachable,

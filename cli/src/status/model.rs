@@ -23,6 +23,7 @@ use super::certificate::Certificate;
 use super::index::NamespaceIndex;
 use super::observation::{Gap, Listeners, NodeHealth, Platform, Unreachable};
 use crate::doctor::Finding;
+use crate::status::ObjectSummary;
 
 /// A namespace at one moment. It holds no time of its own, so two looks at a namespace at rest are equal.
 #[derive(Clone, Debug, PartialEq)]
@@ -38,6 +39,8 @@ pub struct NamespaceStatus {
     pub groups: Vec<GroupState>,
     /// Ascending by name.
     pub bridges: Vec<BridgeState>,
+    /// The Kubernetes objects; empty on a machine.
+    pub objects: Vec<ObjectSummary>,
     /// The one that ends first comes first.
     pub certificates: Vec<Certificate>,
     /// The changes that are open to a vote, by group.
@@ -289,6 +292,14 @@ pub enum Verdict {
 }
 
 impl NamespaceStatus {
+    /// Returns whether all own nodes, bridge agents and objects are ready or suspended. What the user may not read does not count.
+    pub fn is_healthy(&self) -> bool {
+        self.own_nodes()
+            .all(|it| it.state.is_as_declared() || it.state == NodeHealth::Unknown)
+            && self.bridges.iter().all(BridgeState::is_ready)
+            && self.objects.iter().all(|it| it.state.is_ready())
+    }
+
     pub fn node(&self, name: &str) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.name.as_str() == name)
     }
@@ -341,6 +352,11 @@ impl NamespaceStatus {
 }
 
 impl NodeState {
+    /// Returns whether the node could not be queried for a reason that says nothing about its health, such as a missing permission.
+    pub fn is_hidden(&self) -> bool {
+        self.silence.as_ref().is_some_and(|it| !it.is_conclusive())
+    }
+
     pub fn member(&self, id: GroupId) -> Option<&MemberState> {
         self.groups.iter().find(|member| member.group == id)
     }

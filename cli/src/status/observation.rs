@@ -26,6 +26,14 @@ pub enum Platform {
 }
 
 impl Platform {
+    /// Returns the command that applies changed manifests.
+    pub const fn apply_command(self) -> &'static str {
+        match self {
+            Self::Machine => "althing up",
+            Self::Cluster => "kubectl apply",
+        }
+    }
+
     /// The beginning of the commands for it.
     pub const fn program(self) -> &'static str {
         match self {
@@ -200,6 +208,11 @@ pub enum NodeHealth {
 }
 
 impl NodeHealth {
+    /// Returns whether the node has a running process or pod in this namespace.
+    pub const fn is_running(self) -> bool {
+        matches!(self, Self::Ready | Self::Running)
+    }
+
     /// Whether an own node is as its manifests ask.
     pub const fn is_as_declared(self) -> bool {
         matches!(self, Self::Ready | Self::Suspended)

@@ -2,6 +2,6 @@
 
 pub mod output;
 pub mod paint;
-pub(crate) mod progress;
+pub mod progress;
 pub(crate) mod table;
 pub mod wrap;

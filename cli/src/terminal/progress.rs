@@ -12,13 +12,13 @@ const QUIET: Duration = Duration::from_secs(5);
 
 /// The progress of one command.
 #[derive(Debug)]
-pub(crate) struct Progress {
+pub struct Progress {
     bar: Option<ProgressBar>,
     last: String,
 }
 
 impl Progress {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         let is_plain = !stderr().is_terminal() || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         let bar = (!is_plain).then(|| {
             let bar = ProgressBar::new_spinner();
@@ -33,7 +33,7 @@ impl Progress {
     }
 
     /// Something was done; it stays visible.
-    pub(crate) fn done(&mut self, text: &str) {
+    pub fn done(&mut self, text: &str) {
         match &self.bar {
             Some(bar) => bar.println(text),
             None => plain(text),
@@ -41,14 +41,14 @@ impl Progress {
     }
 
     /// Something is being done; only a terminal shows it, as the next comes soon.
-    pub(crate) fn step(&self, text: &str) {
+    pub fn step(&self, text: &str) {
         if let Some(bar) = &self.bar {
             bar.set_message(text.to_owned());
         }
     }
 
     /// Something is waited for; the next replaces it.
-    pub(crate) fn waiting(&mut self, text: &str) {
+    pub fn waiting(&mut self, text: &str) {
         if self.last == text {
             return;
         }
@@ -60,7 +60,7 @@ impl Progress {
     }
 
     /// As [`Self::waiting`], for a wait that is usually short.
-    pub(crate) fn waiting_since(&mut self, start: Instant, text: &str) {
+    pub fn waiting_since(&mut self, start: Instant, text: &str) {
         if start.elapsed() > QUIET {
             self.waiting(text);
         } else {
@@ -69,7 +69,7 @@ impl Progress {
     }
 
     /// Clears the moving line.
-    pub(crate) fn finish(&mut self) {
+    pub fn finish(&mut self) {
         if let Some(bar) = self.bar.take() {
             bar.finish_and_clear();
         }

@@ -8,7 +8,7 @@ use crate::terminal::wrap::elide_middle;
 /// Spaces between two columns.
 const GAP: usize = 2;
 /// The columns of names, which alone may be shortened.
-const NAMES: [&str; 5] = ["BRIDGE", "NODE", "AGENCY", "NAME", "LEADER"];
+const NAMES: [&str; 7] = ["BRIDGE", "NODE", "EXTERNAL NODE", "OBJECT", "AGENCY", "NAME", "LEADER"];
 /// A shorter name tells too little.
 const NARROWEST: usize = 8;
 

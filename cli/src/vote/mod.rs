@@ -3,7 +3,6 @@
 //! Both work on this machine and on a cluster, through a [`StatusClient`].
 
 mod cast;
-mod local;
 mod render;
 
 use std::time::{Duration, Instant};
@@ -12,13 +11,11 @@ use althing_operator::name::AgencyName;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 
-pub use crate::status::NamespaceIndex;
-pub use cast::{Outcome, act, cast, outcome};
-pub(crate) use local::{ApprovalsArgs, LocalVoteArgs, approvals, vote};
-
 use crate::status::{Approval, Gap, GroupState, NamespaceStatus, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
+
+pub use cast::{Outcome, act, cast, outcome};
 
 /// The fewest letters that name a change.
 const ID_LETTERS_MIN: usize = 6;

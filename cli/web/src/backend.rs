@@ -1,6 +1,7 @@
 //! The pages' access to nodes. The backend below may show an administrator's credentials, so only reading methods pass.
 
-use althing_cli::status::{AbiFile, NamespaceStatus, StatusClient};
+use althing_cli::backend::{AbiFile, Access};
+use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_client::jsonrpc;
 use althing_operator::name::NodeName;
 use althing_types::GroupId;
@@ -59,7 +60,7 @@ impl Backend {
         only_reads(request)?;
         self.lookout
             .backend()
-            .post(node, &format!("/group/{group}"), request)
+            .post(node, &format!("/group/{group}"), request, Access::Public)
             .await
     }
 

@@ -177,6 +177,19 @@ async fn a_group_that_lost_its_quorum_goes_on_by_its_committees_word() {
     scene.nodes[2].kill().await.unwrap();
     scene.nodes[3].kill().await.unwrap();
     let height = scene.rpc(0).height().await.unwrap();
+
+    // A member that runs but does not respond may have acknowledged later blocks.
+    scene.nodes[1].freeze().unwrap();
+    let mut command = scene.consortium.althing().unwrap();
+    command.args(["recover", "group-1", "--sealers", "node-0", "--as", "agency-a"]);
+    let outcome = run(&mut command, COMMAND).await;
+    scene.nodes[1].thaw().unwrap();
+    let refusal = outcome.unwrap_err().to_string();
+    assert!(
+        refusal.contains("Node node-1 runs and may have the newest block"),
+        "{refusal}"
+    );
+
     // A client's transaction waits: with two of four no block is made, and both have voted for the next one.
     let (raw, waiting) = scene.account.nothing(scene.nonce);
     scene.nonce += 1;

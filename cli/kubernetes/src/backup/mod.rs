@@ -17,7 +17,7 @@ use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
-use crate::backend::ClusterBackend;
+use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 use archive::{Archive, Item, Kind};
@@ -52,7 +52,12 @@ pub(crate) struct RestoreArgs {
 
 pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
     if let Some(command) = &options.of_ledgers {
-        return althing_cli::backup::run(&ClusterBackend::connect(target).await?.0, command, format).await;
+        return althing_cli::backup::run(
+            &ClusterBackend::connect(target, Purpose::Command).await?,
+            command,
+            format,
+        )
+        .await;
     }
     let file = options.file.as_ref().context("name the file to write")?;
     let store = Store::connect(target).await?;

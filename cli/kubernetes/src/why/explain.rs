@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_cli::metrics::RECOVERY_REFUSED;
-use althing_cli::status::Answers;
+use althing_cli::status::{Answers, ObjectState, Phase};
 use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
 use althing_operator::manifest::NamespaceManifests;
@@ -17,7 +17,6 @@ use super::advice::{advice, rule_remedy};
 use super::evidence::RelatedObjects;
 use super::subject::{Subject, state_of};
 use crate::snapshot::{NamespaceSnapshot, Presence};
-use crate::state::{ObjectState, Phase};
 use crate::warnings::unhealthy_conditions;
 
 /// Whether something is in the way.

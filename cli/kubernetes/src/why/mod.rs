@@ -23,10 +23,9 @@ use kube::Client;
 use self::evidence::RelatedObjects;
 use self::explain::{Explanation, Verdict, explain};
 use self::subject::{Subject, find, subjects};
-use crate::reports;
 use crate::snapshot::{self, NamespaceSnapshot};
 use crate::target::Target;
-use crate::warnings;
+use crate::{reports, warnings};
 
 /// Arguments of `why`.
 #[derive(Debug, Args)]
@@ -78,19 +77,26 @@ pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyh
 }
 
 /// The explanations of the objects that are not as they should be, as problems.
-pub(crate) async fn findings(client: &Client, snapshot: &NamespaceSnapshot, answers: &Answers) -> Vec<Finding> {
-    let explained = explain_all(client, snapshot, &subjects(&snapshot.manifests), answers).await;
-    let problems = explained
+pub(crate) async fn findings(
+    client: &Client,
+    snapshot: &NamespaceSnapshot,
+    answers: &Answers,
+) -> Vec<(Subject, Finding)> {
+    let subjects = subjects(&snapshot.manifests);
+    let explained = explain_all(client, snapshot, &subjects, answers).await;
+    let problems = subjects
         .into_iter()
-        .filter(|one| one.verdict != Verdict::Fine)
-        .map(|one| {
+        .zip(explained)
+        .filter(|(_, one)| one.verdict != Verdict::Fine)
+        .map(|(subject, one)| {
             let symptom = Symptom::Condition {
                 reason: one.reason.as_deref().and_then(advice::known),
                 message: one.what,
             };
             let place = format!("{} {}", one.namespace, one.object);
             let finding = Finding::problem(place, symptom, one.evidence.join("\n"), one.unblock.unwrap_or_default());
-            finding.mended_by(format!("kubectl althing why {} -n {}", one.object, one.namespace))
+            let command = format!("kubectl althing why {} -n {}", one.object, one.namespace);
+            (subject, finding.mended_by(command))
         });
     problems.collect()
 }

@@ -51,7 +51,7 @@ fn block(found: &Explanation, paint: Painter) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::Phase;
+    use althing_cli::status::Phase;
 
     #[test]
     fn an_explanation_reads_from_what_to_do_to_when() {

@@ -1,5 +1,6 @@
 //! Which object is meant.
 
+use althing_cli::status::{ObjectState, object_state};
 use althing_crds::Kind;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::severity::Severity;
@@ -7,7 +8,6 @@ use althing_operator::status::ObjectRef;
 use anyhow::bail;
 
 use crate::snapshot::NamespaceSnapshot;
-use crate::state::{ObjectState, state};
 use crate::target::Scope;
 use crate::warnings::unhealthy_conditions;
 
@@ -22,7 +22,7 @@ pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
 /// `None` if the object does not exist.
 pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<ObjectState> {
     let it = manifests.get(subject)?;
-    let found = state(it.metadata().generation, it.observed_generation(), it.conditions());
+    let found = object_state(it.metadata().generation, it.observed_generation(), it.conditions());
     // An object may be usable and in sync, and still have a problem.
     let worst = unhealthy_conditions(manifests, subject).into_iter().next();
     Some(

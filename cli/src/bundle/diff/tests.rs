@@ -4,9 +4,9 @@ use althing_operator::name::{AgencyName, Namespace, NodeName};
 use serde_json::json;
 
 use super::super::export::{GenesisDocuments, documents};
-use super::super::testing::{SignedManifests, certified};
 use super::super::{ExportArgs, read};
 use super::*;
+use crate::testing::bundle::{SignedManifests, certified};
 
 const JOINS: &[String] = &[];
 

@@ -11,12 +11,11 @@ use serde_json::json;
 use super::Session;
 use crate::console::account::{self, Account};
 use crate::console::answer::{Answer, Reply};
-use crate::console::backend::ConsoleBackend;
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     /// The agency that signs unless a key file was loaded: the one that was chosen, else the only one.
     fn current_agency(&self) -> anyhow::Result<AgencyName> {
-        let index = self.backend.index();
+        let index = &self.index;
         let own: Vec<&AgencyName> = index.own.iter().collect();
         match (&self.agency, own.as_slice()) {
             (Some(agency), _) => Ok(agency.clone()),
@@ -41,7 +40,7 @@ impl<P: ConsoleBackend> Session<P> {
             return Ok(loaded.address);
         }
         let agency = self.current_agency()?;
-        let account = self.backend.index().accounts.get(&agency).copied();
+        let account = self.index.accounts.get(&agency).copied();
         account.with_context(|| format!("agency {agency} has no governance account yet"))
     }
 
@@ -61,17 +60,17 @@ impl<P: ConsoleBackend> Session<P> {
             return Ok(Arc::clone(loaded));
         }
         let agency = self.current_agency()?;
-        let account = Account::new(self.backend.key(&agency).await?);
+        let account = Account::new(self.backend.governance_key(&agency).await?);
         Ok(Arc::new(
             account.with_context(|| format!("the governance key of {agency}"))?,
         ))
     }
 
     /// Signs with the key in `file` from now on, for `--pem` and `loadAccount`.
-    pub(in crate::console) async fn load_key(&mut self, file: &Path) -> anyhow::Result<()> {
+    pub(in crate::console) fn load_key(&mut self, file: &Path) -> anyhow::Result<()> {
         let account = Account::load(file)?;
         ensure!(
-            account.cryptography() == self.backend.cryptography().await?,
+            account.cryptography() == self.cryptography()?,
             "the key of {:#x} is of the other edition than the consortium (getCryptoType); newAccount makes one that fits",
             account.address
         );
@@ -79,8 +78,8 @@ impl<P: ConsoleBackend> Session<P> {
         Ok(())
     }
 
-    pub(super) async fn new_account(&self, file: Option<&str>) -> anyhow::Result<Reply> {
-        let account = Account::generate(self.backend.cryptography().await?)?;
+    pub(super) fn new_account(&self, file: Option<&str>) -> anyhow::Result<Reply> {
+        let account = Account::generate(self.cryptography()?)?;
         let address = account.address;
         let file = account.save(file.map(Path::new))?;
         let file = file.display().to_string();
@@ -92,35 +91,31 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     /// `word` is a local agency, a stored account's address, or a file.
-    pub(super) async fn load_account(&mut self, word: &str) -> anyhow::Result<Reply> {
+    pub(super) fn load_account(&mut self, word: &str) -> anyhow::Result<Reply> {
         if let Ok(agency) = self.own_agency(word) {
             (self.agency, self.loaded) = (Some(agency), None);
         } else {
             let file = match word.parse() {
-                Ok(address) => account::stored_file(self.backend.cryptography().await?, address)?,
+                Ok(address) => account::stored_file(self.cryptography()?, address)?,
                 Err(_) => word.into(),
             };
-            self.load_key(&file).await?;
+            self.load_key(&file)?;
         }
         let address = self.current_account()?;
         Ok(Answer::Text(format!("signing as {address:#x}"), json!({ "account": address })).into())
     }
 
     /// The accounts that `newAccount` has stored for this edition.
-    pub(super) async fn stored_accounts(&self) -> Vec<Address> {
-        self.backend
-            .cryptography()
-            .await
-            .map(account::stored)
-            .unwrap_or_default()
+    pub(super) fn stored_accounts(&self) -> Vec<Address> {
+        self.cryptography().map(account::stored).unwrap_or_default()
     }
 
-    pub(super) async fn accounts(&self) -> Answer {
-        let index = self.backend.index();
+    pub(super) fn accounts(&self) -> Answer {
+        let index = &self.index;
         let current = self.current_account().ok();
         let own = index.accounts.iter().filter(|(agency, _)| index.own.contains(*agency));
         let mut rows: Vec<_> = own.map(|(agency, account)| (*account, Some(agency.as_str()))).collect();
-        for account in self.stored_accounts().await.into_iter().chain(current) {
+        for account in self.stored_accounts().into_iter().chain(current) {
             if rows.iter().all(|(known, _)| *known != account) {
                 rows.push((account, None));
             }

@@ -8,16 +8,16 @@ use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
 
 use super::Session;
+use crate::backend::{Access, RunningNode};
 use crate::console::abi::{self, Artifact};
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::{Argument, texts};
-use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::contract::Call;
 use crate::console::error::Refusal;
 use crate::console::outcome::Outcome;
 use crate::console::table::ContractAction;
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn contract(&mut self, action: ContractAction, arguments: &[Argument]) -> Result<Reply, Refusal> {
         let address = arguments.iter().find_map(|argument| match argument {
             Argument::Address(address) => Some(*address),

@@ -4,15 +4,15 @@ use anyhow::anyhow;
 use serde_json::{Value, json};
 
 use super::Session;
+use crate::backend::{Access, RunningNode};
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::Argument;
-use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::error::Refusal;
 
 /// FISCO's code of success.
 const DONE: &str = "0x0";
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn administer_group(
         &self,
         method: &'static str,

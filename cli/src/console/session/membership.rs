@@ -4,8 +4,8 @@ use althing_types::NodeId;
 use serde_json::{Value, json};
 
 use super::Session;
+use crate::backend::RunningNode;
 use crate::console::argument::Argument;
-use crate::console::backend::{ConsoleBackend, RunningNode};
 use crate::console::codes::{NOT_CONNECTED, NOT_IN_GROUP, OBSERVER_ALREADY, SEALER_ALREADY};
 use crate::console::contract::Function;
 use crate::console::error::Refusal;
@@ -18,7 +18,7 @@ struct NodeLists {
     observers: Vec<String>,
 }
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     /// Refuses a change that would have no effect, or that adds a node that is not connected.
     pub(super) async fn check_membership(
         &self,

@@ -38,17 +38,18 @@ use super::account::Account;
 use super::answer::{Answer, Reply};
 use super::args::ConsoleArgs;
 use super::argument::{Argument, texts};
-use super::backend::{ConsoleBackend, RunningNode};
 use super::complete::Completions;
 use super::error::Refusal;
 use super::parse::Command;
 use super::table::Action;
 use super::{abi, help};
+use crate::backend::{Backend, RunningNode};
+use crate::status::NamespaceIndex;
 
 /// The selected node, group and agency, kept between commands.
-#[derive(Debug)]
-pub(super) struct Session<P> {
-    backend: P,
+pub(super) struct Session {
+    index: NamespaceIndex,
+    backend: Arc<dyn Backend>,
     /// The node that `--node` names; without it any node that runs the group is asked.
     node: Option<NodeName>,
     /// The agency that `--as` names.
@@ -62,10 +63,11 @@ pub(super) struct Session<P> {
     deployed: BTreeMap<(u32, String), Address>,
 }
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     /// Fails if `--node` names no running node, or `--as` no own agency.
-    pub(super) fn new(backend: P, options: &ConsoleArgs) -> anyhow::Result<Self> {
+    pub(super) fn new(backend: Arc<dyn Backend>, options: &ConsoleArgs) -> anyhow::Result<Self> {
         let mut session = Self {
+            index: backend.inventory()?.index,
             backend,
             node: None,
             agency: None,
@@ -93,7 +95,7 @@ impl<P: ConsoleBackend> Session<P> {
 
     /// The names of the namespace's Nodes and Agencies.
     pub(super) fn names(&self) -> Names<'_> {
-        let index = self.backend.index();
+        let index = &self.index;
         Names {
             nodes: &index.nodes,
             accounts: &index.accounts,
@@ -113,11 +115,11 @@ impl<P: ConsoleBackend> Session<P> {
             Action::Sql => self.sql(arguments).await.map(Reply::from),
             Action::Trace => self.trace(arguments).await,
             Action::Connections => self.connections().map(Reply::from),
-            Action::CryptoType => self.crypto_type().await.map(Reply::from),
+            Action::CryptoType => self.crypto_type().map(Reply::from),
             Action::CurrentAccount => Ok(Answer::Line(json!(self.current_account()?)).into()),
-            Action::Accounts => Ok(self.accounts().await.into()),
-            Action::NewAccount => Ok(self.new_account(texts(arguments).first().copied()).await?),
-            Action::LoadAccount => Ok(self.load_account(&texts(arguments).concat()).await?),
+            Action::Accounts => Ok(self.accounts().into()),
+            Action::NewAccount => Ok(self.new_account(texts(arguments).first().copied())?),
+            Action::LoadAccount => Ok(self.load_account(&texts(arguments).concat())?),
             Action::Switch => self.switch(arguments).await.map(Reply::from),
             Action::Help => {
                 let name = match arguments {
@@ -132,7 +134,7 @@ impl<P: ConsoleBackend> Session<P> {
 
     /// The node of this name or `IP:Port`, which must run here.
     fn running(&self, name: &str) -> anyhow::Result<RunningNode> {
-        let nodes = self.backend.nodes()?;
+        let nodes = self.nodes()?;
         let found = nodes
             .iter()
             .find(|node| node.name.as_str() == name || node.end_point == name);
@@ -142,18 +144,28 @@ impl<P: ConsoleBackend> Session<P> {
                 .map(|node| format!("{} ({})", node.name, node.end_point))
                 .collect();
             let known_or_none = match known.as_slice() {
-                [] => format!("none; {}", self.backend.index().remedy),
+                [] => format!("none; {}", self.index.remedy),
                 known => known.join(", "),
             };
             format!(
                 "no node {name:?} runs in {}; those that do: {known_or_none}",
-                self.backend.index().namespace
+                self.index.namespace
             )
         })
     }
 
+    /// Lists the running nodes anew, because they can start and stop during a session.
+    fn nodes(&self) -> anyhow::Result<Vec<RunningNode>> {
+        Ok(self.backend.inventory()?.running)
+    }
+
+    fn cryptography(&self) -> anyhow::Result<Cryptography> {
+        let edition = self.backend.inventory()?.edition;
+        edition.with_context(|| format!("no genesis of a group is recorded in {}", self.index.namespace))
+    }
+
     fn own_agency(&self, name: &str) -> anyhow::Result<AgencyName> {
-        let index = self.backend.index();
+        let index = &self.index;
         let found = index.own.iter().find(|agency| agency.as_str() == name);
         found.cloned().with_context(|| {
             let own: Vec<_> = index.own.iter().map(AgencyName::as_str).collect();
@@ -170,8 +182,8 @@ impl<P: ConsoleBackend> Session<P> {
         if let Some(name) = &self.node {
             return Ok(vec![self.running(name.as_str())?]);
         }
-        let mut nodes = self.backend.nodes()?;
-        let index = self.backend.index();
+        let mut nodes = self.nodes()?;
+        let index = &self.index;
         if nodes.is_empty() {
             return Err(anyhow!("no node of {} runs; {}", index.namespace, index.remedy));
         }
@@ -180,7 +192,7 @@ impl<P: ConsoleBackend> Session<P> {
     }
 
     fn connections(&self) -> Result<Answer, Refusal> {
-        let nodes = self.backend.nodes()?;
+        let nodes = self.nodes()?;
         let lines = nodes.iter().map(|node| format!("{} {}", node.end_point, node.name));
         let value = nodes
             .iter()
@@ -188,8 +200,8 @@ impl<P: ConsoleBackend> Session<P> {
         Ok(Answer::Text(lines.collect::<Vec<_>>().join("\n"), value.collect()))
     }
 
-    async fn crypto_type(&self) -> Result<Answer, Refusal> {
-        let kind = match self.backend.cryptography().await? {
+    fn crypto_type(&self) -> Result<Answer, Refusal> {
+        let kind = match self.cryptography()? {
             Cryptography::Standard => "ECDSA",
             Cryptography::Sm => "SM",
         };
@@ -216,10 +228,10 @@ impl<P: ConsoleBackend> Session<P> {
 
     /// The current completion candidates. A failed query contributes none.
     pub(super) async fn completions(&self) -> Completions {
-        let index = self.backend.index();
+        let index = &self.index;
         let connected = self.call("getNodeIDList", json!([self.group])).await;
         let groups = self.call("getGroupList", json!([])).await;
-        let nodes = self.backend.nodes().unwrap_or_default();
+        let nodes = self.nodes().unwrap_or_default();
         let texts = |value: Option<Value>| -> Vec<String> {
             let list = value.as_ref().and_then(Value::as_array).cloned().unwrap_or_default();
             let text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
@@ -230,7 +242,7 @@ impl<P: ConsoleBackend> Session<P> {
                 .collect()
         };
         let own_ids = index.nodes.values().map(ToString::to_string);
-        let stored = self.stored_accounts().await;
+        let stored = self.stored_accounts();
         // The node that answered may not run every group.
         let declared = nodes.iter().flat_map(|node| &node.groups).map(|(id, _)| id.to_string());
         let groups: BTreeSet<_> = declared.chain(texts(groups.ok())).collect();

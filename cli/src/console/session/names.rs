@@ -10,7 +10,6 @@ use serde_json::json;
 use super::Session;
 use crate::console::abi::{self, Artifact};
 use crate::console::answer::{Answer, Reply, SentTransaction};
-use crate::console::backend::ConsoleBackend;
 use crate::console::contract::Call;
 use crate::console::error::Refusal;
 use crate::console::escape::plain;
@@ -38,7 +37,7 @@ fn insertion(artifact: &Artifact, address: Address, version: &str) -> Call {
     Call::new(CNS, call.abi_encode())
 }
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn register(
         &self,
         artifact: &Artifact,

@@ -15,9 +15,9 @@ use serde_json::json;
 
 use super::Session;
 use super::admitted::Admissions;
+use crate::backend::RunningNode;
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::{Argument, texts};
-use crate::console::backend::{ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, code};
 use crate::console::error::Refusal;
 use crate::console::table::PermissionAction;
@@ -25,7 +25,7 @@ use crate::console::table::PermissionAction;
 /// Accounts in one transaction: within the least gas that a group may give one.
 const ACCOUNTS_AT_ONCE: usize = 100;
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn permission(
         &self,
         command: &'static str,
@@ -74,7 +74,7 @@ impl<P: ConsoleBackend> Session<P> {
             return Ok(Answer::Text(text.to_owned(), json!([])));
         }
         let lines = found.iter().map(|it| {
-            let allow = crate::status::command::allowed(it);
+            let allow = crate::status::render::allowed(it);
             format!("{} (change {}): {allow}", of_name(it.permission), it.change)
         });
         Ok(Answer::Text(lines.collect::<Vec<_>>().join("\n"), json!(found)))

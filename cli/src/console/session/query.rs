@@ -6,16 +6,16 @@ use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
 
 use super::Session;
+use crate::backend::{Access, RunningNode};
 use crate::console::answer::Answer;
 use crate::console::argument::Argument;
-use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::error::{Refusal, is_missing_history};
 use crate::console::table::{ResultFormat, RpcQuery};
 
 /// FISCO's codes for a node that does not serve the group (FISCO BCOS 2.x, JSON-RPC).
 pub(super) const TRY_NEXT_NODE: [i64; 3] = [GROUP_MISSING as i64, NOT_IN_GROUP as i64, NOT_READY as i64];
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn query(&self, request: RpcQuery, arguments: &[Argument]) -> Result<Answer, Refusal> {
         let mut params = if request.takes_group {
             vec![json!(self.group)]
@@ -79,7 +79,7 @@ impl<P: ConsoleBackend> Session<P> {
         access: Access,
     ) -> Result<Value, Refusal> {
         let request = jsonrpc::request(method, params);
-        let asked = self.backend.request(node, path, &request, access).await;
+        let asked = self.backend.post(&node.name, path, &request, access).await;
         let answer = asked.with_context(|| format!("ask Node {} ({}) for {method}", node.name, node.end_point))?;
         jsonrpc::result(&answer).map_err(|error| {
             let jsonrpc::Error::Refused(error) = error else {

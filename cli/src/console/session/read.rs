@@ -7,14 +7,14 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::Session;
+use crate::backend::RunningNode;
 use crate::console::answer::Answer;
 use crate::console::argument::Argument;
-use crate::console::backend::{ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, View, ViewResult};
 use crate::console::error::Refusal;
 use crate::console::outcome::Outcome;
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn read(
         &self,
         command: &'static str,
@@ -64,7 +64,7 @@ impl<P: ConsoleBackend> Session<P> {
         };
         let agency = |account: &str| {
             let account: Address = account.parse().ok()?;
-            let accounts = &self.backend.index().accounts;
+            let accounts = &self.index.accounts;
             let found = accounts.iter().find(|(_, known)| **known == account);
             found.map(|(agency, _)| agency.to_string())
         };

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 
 use super::Session;
 use super::query::quantity;
+use crate::backend::{Access, RunningNode};
 use crate::console::account::Account;
 use crate::console::answer::{Answer, Reply, SentTransaction, Tally};
 use crate::console::argument::Argument;
-use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, Function, code};
 use crate::console::error::Refusal;
 use crate::console::outcome::Outcome;
@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Letters of a change's identity.
 const ID_LETTERS: usize = 14;
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn send(
         &self,
         command: &'static str,
@@ -189,7 +189,7 @@ impl<P: ConsoleBackend> Session<P> {
         let path = format!("/group/{}", self.group);
         let response = self
             .backend
-            .request(node, &path, &rpc::state_request(), Access::Public)
+            .post(&node.name, &path, &rpc::state_request(), Access::Public)
             .await?;
         rpc::parse_state(&response).context("read the state of the vote")
     }
@@ -197,7 +197,7 @@ impl<P: ConsoleBackend> Session<P> {
     fn count_votes(&self, view: &ChainView, command: &'static str, request: &ChangeRequest) -> Tally {
         let governance = &view.governance;
         let names = self.names();
-        let program = self.backend.program();
+        let program = self.backend.platform().program();
         let change = governance.change(request, false);
         let subject = request.subject();
         let to = request.to();

@@ -11,13 +11,12 @@ use serde_json::{Value, json};
 use super::Session;
 use crate::console::answer::Answer;
 use crate::console::argument::Argument;
-use crate::console::backend::ConsoleBackend;
 use crate::console::codes::NO_TABLE;
 use crate::console::error::Refusal;
 use crate::console::escape::{plain, quoted};
 use crate::console::sql::{Operation, Schema, Statement};
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     pub(super) async fn sql(&self, arguments: &[Argument]) -> Result<Answer, Refusal> {
         let [Argument::Sql(statement)] = arguments else {
             return Err(anyhow!("the command takes a statement").into());

@@ -1,123 +1,65 @@
 //! Tests of a session against scripted nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
-
 use alloy_sol_types::SolValue;
-use althing_operator::name::{GroupName, Namespace, NodeName};
-use althing_operator::pki::PrivateKey;
-use althing_operator::plan::{KeyKind, KeyPurpose};
+use althing_operator::name::NodeName;
 use althing_types::{Address, FiscoTransaction};
 use anyhow::bail;
 
 use super::*;
-use crate::console::backend::Access;
 use crate::console::parse;
-use crate::vote::NamespaceIndex;
+use crate::testing::backend::FakeBackend;
 
 type Answers = fn(&str, &str) -> Value;
 
-/// Nodes 0 and 1; `answers` maps a node and a method to the response.
-struct FakeBackend {
-    index: NamespaceIndex,
-    answers: Answers,
-    asked: Mutex<Vec<String>>,
-    /// The transactions that were sent.
-    sent: Mutex<Vec<String>>,
-    cryptography: Cryptography,
+/// Opens a session on two nodes. `answers` maps a node and a method to the response; null stands for a refused connection.
+fn open_in(cryptography: Cryptography, answers: Answers) -> (Session, Arc<FakeBackend>) {
+    let respond = move |node: &NodeName, request: &Value| match answers(node.as_str(), method_of(request)) {
+        Value::Null => bail!("connection refused"),
+        answer => Ok(answer),
+    };
+    let backend = Arc::new(FakeBackend {
+        cryptography,
+        respond: Box::new(respond),
+        ..FakeBackend::default()
+    });
+    let options = ConsoleArgs {
+        node: None,
+        group: Some(1),
+        agency: None,
+        pem: None,
+        contracts: ".".into(),
+        command: vec![],
+    };
+    (Session::new(backend.clone(), &options).unwrap(), backend)
 }
 
-impl FakeBackend {
-    fn session(answers: Answers) -> Session<Self> {
-        Self::session_in(Cryptography::Standard, answers)
-    }
-
-    fn session_in(cryptography: Cryptography, answers: Answers) -> Session<Self> {
-        let agency = AgencyName::new("agency-a").unwrap();
-        let index = NamespaceIndex {
-            namespace: Namespace::new("trade").unwrap(),
-            nodes: BTreeMap::new(),
-            accounts: BTreeMap::from([(agency.clone(), Address::repeat_byte(1))]),
-            own: BTreeSet::from([agency]),
-            agreed: BTreeMap::new(),
-            asks: BTreeMap::new(),
-            remedy: "start them",
-        };
-        let backend = Self {
-            index,
-            answers,
-            asked: Mutex::default(),
-            sent: Mutex::default(),
-            cryptography,
-        };
-        let options = ConsoleArgs {
-            node: None,
-            group: Some(1),
-            agency: None,
-            pem: None,
-            contracts: ".".into(),
-            command: vec![],
-        };
-        Session::new(backend, &options).unwrap()
-    }
+fn open(answers: Answers) -> (Session, Arc<FakeBackend>) {
+    open_in(Cryptography::Standard, answers)
 }
 
-impl ConsoleBackend for FakeBackend {
-    fn index(&self) -> &NamespaceIndex {
-        &self.index
-    }
+fn method_of(request: &Value) -> &str {
+    request["method"].as_str().unwrap_or_default()
+}
 
-    fn program(&self) -> &'static str {
-        "althing"
-    }
-
-    fn nodes(&self) -> anyhow::Result<Vec<RunningNode>> {
-        let node = |number| RunningNode {
-            name: NodeName::new(format!("node-{number}")).unwrap(),
-            agency: AgencyName::new("agency-a").unwrap(),
-            end_point: format!("127.0.0.1:{number}"),
-            groups: vec![(1, GroupName::new("group-1").unwrap())],
-        };
-        Ok(vec![node(0), node(1)])
-    }
-
-    async fn request(&self, node: &RunningNode, _: &str, request: &Value, _: Access) -> anyhow::Result<Value> {
-        let method = request["method"].as_str().unwrap_or_default();
-        self.asked.lock().unwrap().push(format!("{} {method}", node.name));
-        if method == "sendRawTransaction" {
-            let raw = request["params"][1].as_str().unwrap_or_default();
-            self.sent.lock().unwrap().push(raw.to_owned());
-        }
-        match (self.answers)(node.name.as_str(), method) {
-            Value::Null => bail!("connection refused"),
-            answer => Ok(answer),
-        }
-    }
-
-    async fn key(&self, _: &AgencyName) -> anyhow::Result<PrivateKey> {
-        let mut next = 0_u8;
-        let mut entropy = |bytes: &mut [u8]| {
-            next += 1;
-            bytes.fill(next);
-        };
-        let kind = KeyKind::new(KeyPurpose::Account, self.cryptography);
-        Ok(PrivateKey::generate(kind, &mut entropy)?)
-    }
-
-    async fn cryptography(&self) -> anyhow::Result<Cryptography> {
-        Ok(self.cryptography)
-    }
+/// Returns the raw transactions that were sent.
+fn sent(backend: &FakeBackend) -> Vec<String> {
+    let requests = backend.requests.lock().unwrap();
+    let sent = requests.iter().filter(|(_, it)| method_of(it) == "sendRawTransaction");
+    sent.map(|(_, it)| it["params"][1].as_str().unwrap().to_owned())
+        .collect()
 }
 
 fn execute(answers: Answers, line: &str) -> (Result<Reply, Refusal>, Vec<String>) {
-    let mut session = FakeBackend::session(answers);
+    let (mut session, backend) = open(answers);
     let command = parse::line(line, &session.names()).unwrap().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
     let response = runtime.block_on(session.execute(&command));
-    (response, session.backend.asked.into_inner().unwrap())
+    let requests = backend.requests.lock().unwrap();
+    let asked = requests.iter().map(|(node, it)| format!("{node} {}", method_of(it)));
+    (response, asked.collect())
 }
 
 fn output(bytes: &[u8], status: &str) -> Value {
@@ -206,7 +148,7 @@ fn decision_is_sent_in_fisco_format_with_edition_key() {
         _ => json!({"result": "0x"}),
     };
     for (cryptography, bytes_of_v) in [(Cryptography::Standard, 1), (Cryptography::Sm, 64)] {
-        let mut session = FakeBackend::session_in(cryptography, answers);
+        let (mut session, backend) = open_in(cryptography, answers);
         let command = parse::line("grantOperator agency-a", &session.names())
             .unwrap()
             .unwrap();
@@ -215,7 +157,7 @@ fn decision_is_sent_in_fisco_format_with_edition_key() {
             .build()
             .unwrap();
         runtime.block_on(session.execute(&command)).unwrap();
-        let sent = session.backend.sent.into_inner().unwrap();
+        let sent = sent(&backend);
         let [raw] = &sent[..] else { panic!("{sent:?}") };
         let sent = FiscoTransaction::decode(&alloy_primitives::hex::decode(raw).unwrap()).unwrap();
         let request = &sent.request;
@@ -234,7 +176,7 @@ fn session_fails_when_a_response_has_no_result() {
 
 #[test]
 fn a_group_that_nobody_runs_is_not_switched_to() {
-    let mut session = FakeBackend::session(|_, _| json!({"error": {"code": -40_001, "message": "no such group"}}));
+    let (mut session, _) = open(|_, _| json!({"error": {"code": -40_001, "message": "no such group"}}));
     let command = parse::line("switch 9", &session.names()).unwrap().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -249,7 +191,7 @@ fn a_group_that_nobody_runs_is_not_switched_to() {
 
 #[tokio::test]
 async fn foreign_code_is_signed_only_by_a_chosen_account() {
-    let mut session = FakeBackend::session(|_, method| match method {
+    let (mut session, backend) = open(|_, method| match method {
         "eth_call" => json!({"result": alloy_primitives::keccak256([0_u8; 0])}),
         "call" => {
             let abi = json!([{"type": "function", "name": "balanceOf", "inputs": [], "outputs": []}]).to_string();
@@ -273,13 +215,13 @@ async fn foreign_code_is_signed_only_by_a_chosen_account() {
         let refused = answer(&mut session, line).await.unwrap_err().to_string();
         assert!(refused.contains("no account is chosen"), "{line}: {refused}");
     }
-    assert!(session.backend.sent.lock().unwrap().is_empty());
+    assert!(sent(&backend).is_empty());
     answer(&mut session, "loadAccount agency-a").await.unwrap();
     answer(&mut session, "callByCNS A balanceOf").await.unwrap();
-    assert_eq!(session.backend.sent.lock().unwrap().len(), 1);
+    assert_eq!(sent(&backend).len(), 1);
 }
 
-async fn answer(session: &mut Session<FakeBackend>, line: &str) -> Result<Reply, Refusal> {
+async fn answer(session: &mut Session, line: &str) -> Result<Reply, Refusal> {
     let command = parse::line(line, &session.names()).unwrap().unwrap();
     session.execute(&command).await
 }
@@ -289,13 +231,13 @@ async fn a_key_of_the_other_edition_is_not_loaded() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.pem");
     Account::generate(Cryptography::Sm).unwrap().save(Some(&file)).unwrap();
-    let refused = FakeBackend::session(|_, _| Value::Null).load_key(&file).await;
+    let refused = open(|_, _| Value::Null).0.load_key(&file);
     assert!(refused.unwrap_err().to_string().contains("other edition"));
 }
 
 #[tokio::test]
 async fn a_missing_permission_names_its_list() {
-    let mut session = FakeBackend::session(|_, method| match method {
+    let (mut session, _) = open(|_, method| match method {
         "getCode" => json!({"result": "0x00"}),
         _ => output(&(-50_000_i64).abi_encode(), "0x0"),
     });

@@ -7,13 +7,13 @@ use serde_json::json;
 
 use super::Session;
 use super::query::TRY_NEXT_NODE;
+use crate::backend::{Access, RunningNode};
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::Argument;
-use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::call_tree::call_tree;
 use crate::console::error::Refusal;
 
-impl<P: ConsoleBackend> Session<P> {
+impl Session {
     /// Traces a transaction at the first node that has its block and the state before that block.
     pub(super) async fn trace(&self, arguments: &[Argument]) -> Result<Reply, Refusal> {
         let [Argument::Hash(hash)] = arguments else {

@@ -5,9 +5,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use althing_cli::backend::AbiFile;
 use althing_cli::console::decoding::{Fit, Interface, plain, system_contract};
 use althing_cli::describe_error;
-use althing_cli::status::AbiFile;
 use althing_governance::fisco_abi::CNS;
 use althing_types::{Address, B256, Bytes};
 use serde_json::json;

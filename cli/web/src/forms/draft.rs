@@ -52,7 +52,11 @@ impl<'a> Sources<'a> {
         let Some(manifests) = scene.manifests.as_deref() else {
             return Ok(None);
         };
-        let paths = scene.source.as_deref().map(althing_cli::manifest_files).transpose()?;
+        let paths = scene
+            .source
+            .as_deref()
+            .map(althing_cli::paths::manifest_files)
+            .transpose()?;
         let read = |path: PathBuf| {
             let text = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
             anyhow::Ok((path, text))

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_cli::status::NamespaceIndex;
 use althing_cli::status::{
     Answer, Gap, KnownGroup, Listeners, NamespaceStatus, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
-use althing_cli::vote::NamespaceIndex;
 use althing_operator::governance::{Deployment, Effect};
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};

@@ -40,7 +40,7 @@ impl Reader {
     /// The nodes in `status -o json`, whether or not all is well.
     pub(super) async fn nodes(&self) -> anyhow::Result<Value> {
         let status = self.types("kubectl althing status -n trade -o json || true").await?;
-        Ok(serde_json::from_str::<Value>(&status)?[0]["consortiums"][0]["agencies"][0]["nodes"].take())
+        Ok(serde_json::from_str::<Value>(&status)?["nodes"].take())
     }
 }
 

@@ -36,11 +36,9 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
     ensure!(status.code == Some(0), "{status:?}");
     for words in [
         "Consortium/trade",
-        "└─ Agency/agency-a",
-        "├─ Node/node-0",
-        "sealer",
-        "in sync",
-        "Group/group-1 (1)",
+        "Agency/agency-a",
+        "node-0  agency-a  ready  1      sealer",
+        "Group/group-1",
         "PBFT",
         "2 of 2",
         "one more failure stops it",
@@ -58,11 +56,9 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
         status.out
     );
     let status = plugin.run(&["status", "-o", "json"]).await?;
-    let tree: Value = serde_json::from_str(&status.out)?;
-    let height = tree
-        .pointer("/0/consortiums/0/agencies/0/nodes/1/groups/0/height")
-        .and_then(Value::as_u64);
-    ensure!(height.is_some_and(|height| height > 0), "{tree}");
+    let report: Value = serde_json::from_str(&status.out)?;
+    let height = report.pointer("/nodes/1/groups/0/height").and_then(Value::as_u64);
+    ensure!(height.is_some_and(|height| height > 0), "{report}");
     let log = plugin.run(&["logs", "node-0", "--tail", "1"]).await?;
     ensure!(log.code == Some(0) && log.out.lines().count() == 1, "{log:?}");
     let why = plugin.run(&["why"]).await?;
@@ -89,7 +85,7 @@ async fn status_shows_question_marks_when_pods_are_forbidden(case: &Case, plugin
     let looker = plugin.as_holder_of(token.trim())?;
     let status = looker.run(&["status"]).await?;
     ensure!(status.code == Some(0), "{status:?}");
-    ensure!(status.out.contains("sealer    ?"), "{}", status.out);
+    ensure!(status.out.contains("?      1      sealer  -"), "{}", status.out);
     ensure!(
         status
             .out

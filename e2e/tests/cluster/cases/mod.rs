@@ -32,6 +32,7 @@ mod outages;
 mod placement;
 mod platform;
 mod points;
+mod programs;
 mod protocols;
 mod refusals;
 mod registry;
@@ -171,6 +172,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(tenants::leader_ends_when_it_may_not_renew_the_lease),
         case!(hostile::an_administrator_of_one_namespace_gets_nothing_of_another),
         case!(kubectl::status_why_and_bundle_say_what_a_person_needs),
+        case!(programs::both_programs_report_the_same_faults),
         case!(web::a_viewer_sees_the_consortium_and_votes_nothing),
         case!(web_forms::files_of_the_forms_are_taken_by_kubectl_apply),
         case!(groups::group_is_served_when_another_has_no_quorum),

@@ -1,0 +1,42 @@
+//! Applies the manifests of the founding commands by server-side apply.
+
+use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use anyhow::{Context, anyhow};
+use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
+use kube::{Api, Client};
+use serde_json::Value;
+
+use crate::bundle::cluster::FIELD_MANAGER;
+use crate::snapshot::describe_api_error;
+
+/// Applies the objects, after a dry run of all of them.
+///
+/// Conflicts are not forced: a field that was patched on the cluster differs from the folder, and its owner must resolve that.
+pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -> anyhow::Result<()> {
+    let kinds = [
+        ApiResource::erase::<Consortium>(&()),
+        ApiResource::erase::<Agency>(&()),
+        ApiResource::erase::<Node>(&()),
+        ApiResource::erase::<Group>(&()),
+    ];
+    for dry_run in [true, false] {
+        for object in objects {
+            let kind = kinds
+                .iter()
+                .find(|it| object["kind"] == it.kind)
+                .context("an unknown kind")?;
+            let name = object["metadata"]["name"]
+                .as_str()
+                .context("an object without a name")?;
+            let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, kind);
+            let mut params = PatchParams::apply(FIELD_MANAGER);
+            params.dry_run = dry_run;
+            api.patch(name, &params, &Patch::Apply(object)).await.map_err(|error| {
+                let kind = &kind.kind;
+                let why = describe_api_error(&error);
+                anyhow!("apply {kind}/{name}: {why}. The folder is written; correct the cause, and repeat this command")
+            })?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,28 @@
+//! The options that all commands of `althing` share.
+
+use std::path::PathBuf;
+
+use althing_cli::manual::GLOBAL_OPTIONS;
+use althing_cli::terminal::output::Format;
+use clap::Args;
+
+/// Options of every command.
+#[derive(Debug, Args)]
+pub(crate) struct GlobalArgs {
+    /// The directory for keys, configuration and data [default: $XDG_STATE_HOME/althing or ~/.local/state/althing]
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, value_name = "DIR", env = "ALTHING_STATE")]
+    pub(crate) state: Option<PathBuf>,
+    /// Output format
+    #[arg(short, long, global = true, help_heading = GLOBAL_OPTIONS, value_enum, default_value_t = Format::Table)]
+    pub(crate) output: Format,
+}
+
+impl GlobalArgs {
+    /// The arguments that make another command, in any folder, use the same state directory.
+    pub(crate) fn selectors(&self) -> Vec<String> {
+        let state = self.state.as_ref().and_then(|it| std::path::absolute(it).ok());
+        state
+            .map(|it| vec!["--state".to_owned(), it.display().to_string()])
+            .unwrap_or_default()
+    }
+}

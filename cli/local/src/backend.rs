@@ -1,0 +1,194 @@
+//! The implementation of [`Backend`] for a namespace of this machine.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use althing_cli::backend::{ADMIN_TIMEOUT, AbiFile, Access, Backend, ConfiguredNode, Inventory, Pending, RunningNode};
+use althing_cli::doctor::Finding;
+use althing_cli::status::{NamespaceStatus, Observation, Platform};
+use althing_operator::bundle_gossip::manifests_of;
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::manifest::status;
+use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::pki::PrivateKey;
+use althing_operator::plan::Ports;
+use althing_types::backup::{KEY_FILE, SECRET_FOLDER};
+use althing_types::genesis::Genesis;
+use anyhow::{Context, bail};
+use futures::future::LocalBoxFuture;
+use serde_json::Value;
+
+use crate::namespace::{LocalBackend, read_index};
+use crate::rpc::{self, NodeClient};
+use crate::{binary, doctor, up};
+
+impl Backend for LocalBackend {
+    fn platform(&self) -> Platform {
+        Platform::Machine
+    }
+
+    fn patience(&self) -> Duration {
+        rpc::TIMEOUT
+    }
+
+    fn first_port(&self) -> u16 {
+        let offset = self.apply.as_ref().map_or(0, |(settings, _)| settings.port_offset);
+        Ports::FIRST.p2p.saturating_add(offset)
+    }
+
+    fn inventory(&self) -> anyhow::Result<Inventory> {
+        let nodes = self.local.processes(&self.namespace)?;
+        let mut groups = nodes.iter().flat_map(|node| &node.process.groups);
+        let edition = groups.find_map(|group| Some(self.recorded_genesis(&group.name)?.cryptography));
+        let running = nodes
+            .into_iter()
+            .filter(|node| node.pid.is_some())
+            .map(|node| node.process);
+        let running = running.map(|process| RunningNode {
+            name: process.node,
+            agency: process.agency,
+            end_point: format!("127.0.0.1:{}", process.ports.rpc),
+            groups: process.groups.into_iter().map(|it| (it.id.get(), it.name)).collect(),
+        });
+        Ok(Inventory {
+            index: read_index(&self.local, &self.namespace)?,
+            edition,
+            configured: configured_nodes(&self.local.layout().nodes(&self.namespace))?,
+            running: running.collect(),
+        })
+    }
+
+    fn observe(&self) -> Pending<'_, Observation> {
+        Box::pin(self.read_namespace())
+    }
+
+    fn examine<'a>(
+        &'a self,
+        observation: &'a Observation,
+        scene: &'a NamespaceStatus,
+        _: &'a [Finding],
+    ) -> Pending<'a, Vec<Finding>> {
+        Box::pin(async move { doctor::examine(&self.local, observation, scene) })
+    }
+
+    fn log<'a>(&'a self, node: &'a NodeName) -> Pending<'a, String> {
+        Box::pin(async move {
+            let layout = self.local.layout();
+            Ok(doctor::log::recent(
+                &layout.node(&self.namespace, node),
+                &layout.output(&self.namespace, node),
+            ))
+        })
+    }
+
+    fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value, access: Access) -> Pending<'a, Value> {
+        Box::pin(async move {
+            let mut nodes = self.local.processes(&self.namespace)?.into_iter();
+            let found = nodes.find(|it| it.process.node == *node && it.pid.is_some());
+            let found = found.with_context(|| format!("Node {node} has stopped; althing up starts it"))?;
+            let ports = found.process.ports;
+            let client = match access {
+                Access::Public => NodeClient::sharing(&self.http, &found),
+                Access::Admin => {
+                    NodeClient::with_timeout(ports.rpc, ports.metrics, ADMIN_TIMEOUT)?.with_admin_token(&found)
+                }
+            };
+            client.post(path, request).await
+        })
+    }
+
+    fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)> {
+        Box::pin(async move {
+            let program = binary::find(self.node_binary.as_deref())?;
+            let ended = std::process::Command::new(&program)
+                .args(arguments)
+                .current_dir(self.local.layout().node(&self.namespace, node))
+                .stderr(Stdio::inherit())
+                .output()
+                .with_context(|| format!("start {}", program.display()))?;
+            if ended.status.code().is_none() {
+                bail!("the program of {node} was ended: {}", ended.status);
+            }
+            Ok((
+                ended.status.success(),
+                String::from_utf8_lossy(&ended.stdout).into_owned(),
+            ))
+        })
+    }
+
+    fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
+        Box::pin(async move { Ok(self.local.governance_key(&self.namespace, agency)?) })
+    }
+
+    fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {
+        Box::pin(async move {
+            let all = up::read(&self.source().context("no folder of manifests is recorded")?)?;
+            let secret = all.secrets.get(&(self.namespace.clone(), name.to_owned()));
+            let bytes = secret.and_then(|it| it.get(key));
+            let bytes = bytes.with_context(|| format!("the manifests have no Secret {name} with the key {key}"))?;
+            Ok(String::from_utf8_lossy(bytes).into_owned())
+        })
+    }
+
+    fn genesis<'a>(&'a self, group: &'a GroupName) -> Pending<'a, Genesis> {
+        Box::pin(async move {
+            let recorded = self.local.genesis(&self.namespace, group)?;
+            let recorded = recorded.with_context(|| format!("the genesis of group {group} is not recorded here"))?;
+            Ok(recorded.genesis)
+        })
+    }
+
+    fn abi_files(&self) -> Pending<'_, Vec<AbiFile>> {
+        Box::pin(async move { Ok(self.read_abi_files()) })
+    }
+
+    fn received<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, Option<String>> {
+        Box::pin(async move {
+            let stored = self.local.bundles(&self.namespace)?;
+            Ok(stored.get(agency).and_then(|text| manifests_of(text)))
+        })
+    }
+
+    fn applied(&self) -> Pending<'_, NamespaceManifests> {
+        Box::pin(async move {
+            let Some(source) = up::last_source(&self.local, &self.namespace).filter(|it| it.exists()) else {
+                return Ok(NamespaceManifests::new(self.namespace.clone()));
+            };
+            let found = up::read(&source)?.namespaces.remove(&self.namespace);
+            let mut found = found.unwrap_or_else(|| NamespaceManifests::new(self.namespace.clone()));
+            status::attach(&mut found, &self.local.statuses(&self.namespace)?);
+            Ok(found)
+        })
+    }
+
+    fn apply<'a>(
+        &'a self,
+        folder: &'a Path,
+        _: &'a [Value],
+        until_blocks: bool,
+    ) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move {
+            let (settings, timeout) = self.apply.as_ref().context("this command cannot apply manifests")?;
+            up::apply(settings, folder, until_blocks, *timeout).await
+        })
+    }
+}
+
+/// Lists the nodes by their folders, so that stopped nodes are included.
+fn configured_nodes(folder: &Path) -> anyhow::Result<Vec<ConfiguredNode>> {
+    if !folder.exists() {
+        return Ok(vec![]);
+    }
+    let entries = std::fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))?;
+    let nodes = entries.flatten().filter_map(|entry| {
+        Some(ConfiguredNode {
+            name: NodeName::new(entry.file_name().to_str()?).ok()?,
+            has_store: entry.path().join("store").exists(),
+            has_backups: entry.path().join(SECRET_FOLDER).join(KEY_FILE).exists(),
+        })
+    });
+    let mut nodes: Vec<_> = nodes.collect();
+    nodes.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(nodes)
+}

@@ -1,0 +1,312 @@
+//! Exports and imports bundles on this machine. Manifests are in a folder, statuses and genesis documents in the state directory. An import
+//! writes files into the folder.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
+use althing_cli::bundle::import::{Document, plan_import};
+use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect};
+use althing_cli::paths::manifest_files;
+use althing_local_edge::LocalView;
+use althing_operator::manifest::{NamespaceManifests, status};
+use althing_operator::name::Namespace;
+use anyhow::{Context, bail, ensure};
+use clap::{Args, Subcommand};
+use serde_json::Value;
+
+use crate::args::GlobalArgs;
+use crate::{state, up};
+
+/// Commands for bundles on this machine, where manifests are in a folder.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
+    ///
+    /// Works like `kubectl althing bundle export`, on the facts that `althing up` has signed. With --for or --group, the signed genesis
+    /// hashes of the selected groups are included.
+    Export {
+        #[command(flatten)]
+        args: ExportArgs,
+        #[command(flatten)]
+        location: FolderArgs,
+    },
+    /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
+    Inspect(InspectArgs),
+    /// Show the changes that importing a bundle would make, by object and field, and the objects it would refuse
+    Diff {
+        #[command(flatten)]
+        args: ImportArgs,
+        #[command(flatten)]
+        location: FolderArgs,
+    },
+    /// Write a bundle into the folder of manifests; nothing is written unless every check of diff passes
+    ///
+    /// The objects of each agency go into from-AGENCY.yaml, and a joined Group into group-NAME.yaml. Run `althing up` to apply them.
+    Import {
+        #[command(flatten)]
+        args: ImportArgs,
+        #[command(flatten)]
+        location: FolderArgs,
+    },
+}
+
+/// The location of the manifests on this machine.
+#[derive(Debug, Args)]
+pub(crate) struct FolderArgs {
+    /// The folder of manifests that is given to `althing up`
+    #[arg(short = 'f', long = "folder", value_name = "DIR")]
+    folder: PathBuf,
+    /// The namespace [default: the only one of the folder]
+    #[arg(short, long, value_name = "NAMESPACE")]
+    namespace: Option<String>,
+}
+
+/// Carries a command out; false when something is wrong with a bundle.
+pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
+    match command {
+        Command::Export { args, location } => export(global, location, args),
+        Command::Inspect(args) => inspect::run(args, global.output),
+        Command::Diff { args, location } => compare(global, location, args),
+        Command::Import { args, location } => import(global, location, args),
+    }
+}
+
+/// Writes a bundle; false when something was left out of it.
+fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyhow::Result<bool> {
+    let (local, known) = read_manifests(global, location)?;
+    export::check_names(&known, args)?;
+    let mut notes = vec![];
+    let genesis = read_genesis_documents(&local, &known, args, &mut notes);
+    let documents = export::documents(&known, args, &genesis, &mut notes);
+    let place = format!("namespace {} of {}", known.namespace, location.folder.display());
+    export::write(&documents, &notes, &place, global.output)
+}
+
+/// Prints the changes of an import; false if any is refused.
+fn compare(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
+    let (_, known) = read_manifests(global, location)?;
+    plan_import(&known, args)?.print_diff(global.output)
+}
+
+/// Writes a bundle into the folder: all of it, or nothing when something is refused, which gives false.
+fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
+    ensure!(
+        location.folder.is_dir(),
+        "--folder {}: it is no folder; a bundle becomes files beside the manifests that are there",
+        location.folder.display()
+    );
+    let (_, known) = read_manifests(global, location)?;
+    let plan = plan_import(&known, args)?;
+    if plan.is_accepted() {
+        let files = files(
+            &location.folder,
+            &known.namespace,
+            &plan.documents_to_write(&known.namespace),
+        )?;
+        for (path, text) in &files {
+            replace(path, text)?;
+        }
+    }
+    plan.print_result(global.output)
+}
+
+/// The manifests of the folder, with the statuses that `althing up` wrote last.
+fn read_manifests(global: &GlobalArgs, location: &FolderArgs) -> anyhow::Result<(LocalView, NamespaceManifests)> {
+    let local = LocalView::new(&state::directory(global)?);
+    let mut all = up::read(&location.folder)?.namespaces;
+    let names: Vec<_> = all.keys().map(Namespace::to_string).collect();
+    let namespace = match (&location.namespace, names.as_slice()) {
+        (Some(args), _) => args.clone(),
+        (None, [only]) => only.clone(),
+        (None, _) => bail!("which namespace? -n one of {}", names.join(", ")),
+    };
+    let namespace = Namespace::new(namespace)?;
+    let mut known = all.remove(&namespace).with_context(|| {
+        format!(
+            "no manifest of {} is in namespace {namespace}; there are: {}",
+            location.folder.display(),
+            names.join(", ")
+        )
+    })?;
+    status::attach(&mut known, &local.statuses(&namespace)?);
+    Ok((local, known))
+}
+
+fn read_genesis_documents(
+    local: &LocalView,
+    known: &NamespaceManifests,
+    args: &ExportArgs,
+    notes: &mut Vec<String>,
+) -> GenesisDocuments {
+    let mut found = GenesisDocuments::new();
+    for (name, _) in signed_groups(known, args) {
+        match local.genesis(&known.namespace, name) {
+            Ok(Some(genesis)) => drop(found.insert(name.clone(), genesis.document)),
+            Ok(None) => notes.push(format!(
+                "Group/{name} goes without its genesis document: it is not recorded here yet"
+            )),
+            Err(error) => notes.push(format!("Group/{name} goes without its genesis document: {error}")),
+        }
+    }
+    found
+}
+
+/// The new content of each affected file. Its other objects are kept, because absence from a bundle does not mean deletion.
+fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::Result<BTreeMap<PathBuf, String>> {
+    let mut all: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
+    for document in written {
+        let path = folder.join(file_of(document));
+        if let Some(containing_file) =
+            containing_file(folder, document)?.filter(|containing_file| *containing_file != path)
+        {
+            bail!(
+                "{} is in {}; import keeps it in {}: take it out there first. Nothing was written",
+                document.object(),
+                containing_file.display(),
+                path.display()
+            );
+        }
+        let kept = match all.remove(&path) {
+            Some(kept) => kept,
+            None => documents(&path)?,
+        };
+        let mut value = document.value.clone();
+        value["metadata"]["namespace"] = Value::from(namespace.as_str());
+        let mut kept: Vec<_> = kept.into_iter().filter(|one| !is_same(one, document)).collect();
+        kept.push(value);
+        all.insert(path, kept);
+    }
+    all.into_iter()
+        .map(|(path, documents)| Ok((path, export::yaml(&documents)?)))
+        .collect()
+}
+
+/// All objects of an agency share one file.
+fn file_of(document: &Document) -> String {
+    let of = |agency: &str| format!("from-{agency}.yaml");
+    match document.kind.kind.as_str() {
+        "Agency" => of(&document.name),
+        "Node" => of(document.value["spec"]["agency"].as_str().unwrap_or_default()),
+        _ => format!("group-{}.yaml", document.name),
+    }
+}
+
+fn is_same(one: &Value, document: &Document) -> bool {
+    one["kind"] == document.kind.kind.as_str() && one["metadata"]["name"] == document.name.as_str()
+}
+
+/// The file of the folder that has the object already.
+fn containing_file(folder: &Path, document: &Document) -> anyhow::Result<Option<PathBuf>> {
+    for path in manifest_files(folder)? {
+        if documents(&path)?.iter().any(|one| is_same(one, document)) {
+            return Ok(Some(path));
+        }
+    }
+    Ok(None)
+}
+
+/// The documents of a file; none of one that is not there.
+fn documents(path: &Path) -> anyhow::Result<Vec<Value>> {
+    if !path.exists() {
+        return Ok(vec![]);
+    }
+    let text = fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+    let found = serde_yaml::from_multiple::<Value>(&text).with_context(|| format!("read {}", path.display()))?;
+    Ok(found.into_iter().filter(Value::is_object).collect())
+}
+
+/// Under another name first, so that no reader sees half a file.
+fn replace(path: &Path, text: &str) -> anyhow::Result<()> {
+    let new = path.with_extension("new");
+    fs::write(&new, text).with_context(|| format!("write {}", new.display()))?;
+    fs::rename(&new, path).with_context(|| format!("write {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::bundle::certified;
+    use althing_cli::terminal::output::Format;
+
+    fn fixture() -> (tempfile::TempDir, GlobalArgs, FolderArgs, PathBuf) {
+        let folder = tempfile::tempdir().unwrap();
+        let manifests = folder.path().join("trade");
+        fs::create_dir(&manifests).unwrap();
+        let own = "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {name: trade}\nspec:\n  chainId: 20260\n  \
+                   cryptography: Standard\n  registrar: {managed: {validity: 87600h}}\n";
+        fs::write(manifests.join("trade.yaml"), own).unwrap();
+        let mut notes = vec![];
+        let args = ExportArgs {
+            agencies: vec![],
+            groups: vec![],
+            recipient: None,
+        };
+        let documents = export::documents(&certified().manifests, &args, &GenesisDocuments::new(), &mut notes);
+        let bundle = folder.path().join("bundle.yaml");
+        fs::write(&bundle, export::yaml(&documents).unwrap()).unwrap();
+        let global = GlobalArgs {
+            state: Some(folder.path().join("state")),
+            output: Format::Json,
+        };
+        let location = FolderArgs {
+            folder: manifests,
+            namespace: None,
+        };
+        (folder, global, location, bundle)
+    }
+
+    fn import_of(file: &Path) -> ImportArgs {
+        ImportArgs {
+            file: file.to_owned(),
+            joins: vec![],
+        }
+    }
+
+    #[test]
+    fn import_writes_a_file_that_up_reads() {
+        let (_folder, global, location, bundle) = fixture();
+        assert!(import(&global, &location, &import_of(&bundle)).unwrap());
+        let read = up::read(&location.folder).unwrap();
+        let found = read.namespaces.values().next().unwrap();
+        assert!(found.agencies["agency-a"].spec.external.is_some());
+        assert_eq!(found.nodes.len(), 4);
+        assert!(location.folder.join("from-agency-a.yaml").is_file());
+        // A bundle that has fewer objects takes none away, and importing again changes nothing.
+        let before = fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap();
+        let agency_only = documents(&bundle).unwrap().remove(0);
+        fs::write(&bundle, agency_only.to_string()).unwrap();
+        assert!(import(&global, &location, &import_of(&bundle)).unwrap());
+        assert_eq!(
+            fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap(),
+            before
+        );
+    }
+
+    #[test]
+    fn a_bundle_that_is_refused_writes_nothing() {
+        let (_folder, global, location, bundle) = fixture();
+        let text = fs::read_to_string(&bundle).unwrap();
+        fs::write(&bundle, text.replace("node-1-p2p", "elsewhere")).unwrap();
+        assert!(!import(&global, &location, &import_of(&bundle)).unwrap());
+        assert_eq!(fs::read_dir(&location.folder).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn an_object_that_another_file_has_is_not_written_twice() {
+        let (_folder, global, location, bundle) = fixture();
+        let mut agency = documents(&bundle).unwrap().remove(0);
+        agency["spec"]["external"]
+            .as_object_mut()
+            .unwrap()
+            .remove("attestation");
+        fs::write(location.folder.join("mine.yaml"), agency.to_string()).unwrap();
+        let refused = import(&global, &location, &import_of(&bundle)).unwrap_err().to_string();
+        assert!(
+            refused.contains("Agency/agency-a is in") && refused.contains("mine.yaml"),
+            "{refused}"
+        );
+        assert!(!location.folder.join("from-agency-a.yaml").exists());
+    }
+}

@@ -1,0 +1,101 @@
+//! A finding for every condition of the last `althing up` that is not well, unless the nodes tell better now.
+
+use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_cli::status::NamespaceStatus;
+use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason};
+
+/// Whether the other checks measure this anew. A status on a machine is as old as the last `up`, which often ends while nodes start.
+const fn is_measured(reason: Reason) -> bool {
+    use Reason::{
+        Fenced, Forked, Halted, Joining, Moving, NoFaultTolerated, NoQuorum, NotInSync, NotObserved, NotRunning,
+        Progressing, SealersDown, SealersShareStore, Standstill, StoreRefused, StoreUnavailable, TakingOver,
+    };
+    matches!(
+        reason,
+        Progressing | NotObserved | NotRunning | NotInSync | Joining | Halted
+    ) || matches!(reason, NoFaultTolerated | SealersDown | NoQuorum | Standstill | Forked)
+        || matches!(
+            reason,
+            Moving | TakingOver | StoreUnavailable | StoreRefused | Fenced | SealersShareStore
+        )
+}
+
+/// `found` are the findings so far, some of which quote a condition with better advice.
+pub(super) fn examine(scene: &NamespaceStatus, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
+    let mut findings = vec![];
+    for status in statuses {
+        let is_external = status.facts.source.is_some() && matches!(status.object, ObjectRef::Node(_));
+        for (_, condition) in status.unhealthy_conditions(is_external) {
+            let is_told = |it: &Finding| it.location == status.object.to_string() && it.why == condition.message;
+            let is_stalled = condition.kind == ConditionType::Stalled;
+            if found.iter().any(is_told) || !is_stalled && is_outdated(scene, status, condition) {
+                continue;
+            }
+            let symptom = Symptom::Condition {
+                reason: Some(condition.reason),
+                message: condition.message.clone(),
+            };
+            let why = format!("the last althing up left it so ({})", condition.reason.as_str());
+            let advice = "follow the message, then althing up, which also looks whether it still holds";
+            let finding = if is_stalled {
+                Finding::problem(&status.object, symptom, why, advice)
+            } else {
+                Finding::warning(&status.object, symptom, why, advice)
+            };
+            findings.push(finding.mended_by(UP));
+        }
+    }
+    findings
+}
+
+fn is_outdated(scene: &NamespaceStatus, status: &ObjectStatus, condition: &Condition) -> bool {
+    // Votes that were missing then may have come since.
+    let is_decided = |name| {
+        let is_read = scene
+            .groups
+            .iter()
+            .any(|it| it.name.as_ref() == Some(name) && it.chain.is_some());
+        let mut changes = status.facts.changes.iter();
+        is_read && changes.any(|it| !it.id.is_empty()) && scene.approvals.iter().all(|it| it.group != *name)
+    };
+    match &status.object {
+        ObjectRef::Group(name) if condition.reason == Reason::ChainDiffers => is_decided(name),
+        // Its agents are asked anew.
+        ObjectRef::Bridge(_) => !matches!(
+            condition.reason,
+            Reason::ReferenceMissing | Reason::AwaitingAccount | Reason::NotPermitted
+        ),
+        _ => is_measured(condition.reason),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::status::ConditionStatus;
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::status::scene;
+    use crate::testing::variants;
+
+    #[test]
+    fn every_unwell_condition_is_a_finding_or_measured_anew() {
+        let scene = scene(vec![]);
+        for kind in variants::<ConditionType>() {
+            for (truth, reason) in
+                variants::<ConditionStatus>().flat_map(|it| variants::<Reason>().map(move |reason| (it, reason)))
+            {
+                let condition = json!({"type": kind, "status": truth, "reason": reason, "message": "m", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+                let status = json!({"object": {"group": "group-1"}, "conditions": [condition], "facts": {}});
+                let found = examine(&scene, &[serde_json::from_value(status).unwrap()], &[]);
+                let is_asked_for = kind == ConditionType::Suspended || reason == Reason::Suspended;
+                if truth != kind.when_healthy()
+                    && !is_asked_for
+                    && (kind == ConditionType::Stalled || !is_measured(reason))
+                {
+                    assert_eq!(found.len(), 1, "{condition}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Checks `conf/group.N.genesis` against the recorded genesis.
+
+use std::fs;
+
+use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_operator::plan::ProcessGroup;
+use althing_types::genesis::{GenesisDifference, differences, parse_canonical, parse_genesis};
+
+use super::snapshot::NodeSnapshot;
+
+/// Set if the file differed from block 0 when the node started.
+const DIFFERS: &str = "althing_genesis_differs";
+
+/// Compares the file with the recorded genesis. The metric also reveals a difference that was corrected after the start.
+pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Option<Finding> {
+    let id = group.id.to_string();
+    let location = format!("{}, group {id}", snapshot.name());
+    let file = snapshot.node.folder.join(format!("conf/group.{id}.genesis"));
+    let what = Symptom::GenesisDiffers { group: group.id.get() };
+    let why = match compare(snapshot, group, &file) {
+        Ok(differing) if differing.is_empty() => {
+            let was_edited = snapshot
+                .samples(DIFFERS)
+                .any(|sample| sample.label("group") == id && sample.value > 0.0);
+            return was_edited.then(|| {
+                Finding::warning(
+                    location,
+                    Symptom::GenesisDiffered,
+                    "the file is right again; the node goes on with block 0 and keeps the alarm up until its next start",
+                    "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: declare a Group with another name and groupId",
+                )
+            });
+        }
+        Ok(differing) => describe_differences(&differing),
+        Err(why) => why,
+    };
+    Some(Finding::problem(
+        location,
+        what,
+        why,
+        "restore the file (althing up writes the recorded one); block 0 wins and nothing has changed. A genesis never changes: a different one is a new group",
+    ).mended_by(UP))
+}
+
+/// The differences between file and record; an error if either cannot be read.
+fn compare(
+    snapshot: &NodeSnapshot<'_>,
+    group: &ProcessGroup,
+    file: &std::path::Path,
+) -> Result<Vec<GenesisDifference>, String> {
+    let record = snapshot.layout.genesis(&snapshot.node.process.namespace, &group.name);
+    let read = |path: &std::path::Path| fs::read(path).map_err(|error| format!("{}: {error}", path.display()));
+    let recorded = parse_canonical(&read(&record)?).map_err(|error| format!("{}: {error}", record.display()))?;
+    let text = String::from_utf8_lossy(&read(file)?).into_owned();
+    let found = parse_genesis(&file.display().to_string(), &text).map_err(|error| error.to_string())?;
+    Ok(differences(&found, &recorded))
+}
+
+fn describe_differences(differing: &[GenesisDifference]) -> String {
+    let lines = differing
+        .iter()
+        .map(|one| format!("{} is {}, recorded is {}", one.field, one.left, one.right));
+    lines.collect::<Vec<_>>().join("\n")
+}

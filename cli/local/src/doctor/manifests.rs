@@ -1,0 +1,97 @@
+//! The statuses of the last `althing up`: refused manifests and notes. No node can report these.
+//! Nor does a node miss a `spec.recovery` while it has the recovered block.
+
+use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_cli::status::{Gap, NamespaceStatus};
+use althing_operator::permissions::AGREED_FIELD;
+use althing_operator::status::{ConditionType, ObjectStatus, Reason};
+
+pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
+    let mut findings = vec![];
+    for status in statuses {
+        let stalled = status.condition(ConditionType::Stalled);
+        findings.extend(stalled.filter(|it| it.reason == Reason::InvalidSpec).map(|refusal| {
+            let advice = "correct the field, then althing up";
+            Finding::problem(&status.object, Symptom::ManifestRefused, &refusal.message, advice).mended_by(UP)
+        }));
+        findings.extend(status.notes().map(|notes| {
+            let advice = "change the manifest, then althing up";
+            Finding::warning(&status.object, Symptom::PartlyApplied, notes, advice).mended_by(UP)
+        }));
+        findings.extend(status.condition(ConditionType::WellKnownKey).map(|found| {
+            let advice =
+                "use the group for tests only, or move the coins; a committee, if it has one, can freeze the accounts";
+            Finding::warning(&status.object, Symptom::WellKnownKey, &found.message, advice)
+        }));
+        findings.extend(missing_permission(status));
+        let in_sync = status.condition(ConditionType::InSync);
+        findings.extend(
+            in_sync
+                .filter(|it| it.reason == Reason::RecoveryMissing)
+                .map(|missing| {
+                    let command = format!("althing recover {} --recorded", status.object.name());
+                    let advice = format!("put the output of {command} into spec.recovery, then althing up");
+                    Finding::problem(&status.object, Symptom::RecoveryMissing, &missing.message, advice)
+                        .mended_by(command)
+                }),
+        );
+    }
+    findings
+}
+
+/// The nodes run on without their manifests, but a declared change is not shown as waiting for a vote.
+pub(super) fn unreadable(scene: &NamespaceStatus) -> Option<Finding> {
+    let why = scene.gaps.iter().find_map(|gap| match gap {
+        Gap::Manifests(why) => Some(why),
+        _ => None,
+    })?;
+    let advice = "correct the files, or name their new place with althing up -f DIR; until then, changes that wait for your vote may not be shown";
+    let place = format!("namespace {}", scene.namespace);
+    Some(Finding::warning(place, Symptom::ManifestsUnreadable, why, advice))
+}
+
+/// Its owner believes that the group is closed, or that somebody has a right.
+fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
+    let found = status.condition(ConditionType::InSync)?;
+    (found.reason == Reason::ChainDiffers && found.message.contains(AGREED_FIELD)).then(|| {
+        Finding::warning(
+            &status.object,
+            Symptom::PermissionNotInForce,
+            &found.message,
+            "correct the entry, or get the missing votes; then althing up",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::status::{ConditionStatus, ConditionUpdate, conditions};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn permission_that_is_not_in_force_is_a_warning() {
+        for (field, is_found) in [("permissions[send]", true), ("members[node-4]", false)] {
+            let mut status: ObjectStatus =
+                serde_json::from_value(json!({"object": {"group": "group-1"}, "conditions": [], "facts": {}})).unwrap();
+            let text = format!("spec.agreed.{field}: it is not known yet");
+            let found = ConditionUpdate::new(
+                ConditionType::InSync,
+                ConditionStatus::False,
+                Reason::ChainDiffers,
+                text,
+            );
+            status.conditions = conditions(&[found], &[], None, jiff::Timestamp::UNIX_EPOCH);
+            assert_eq!(missing_permission(&status).is_some(), is_found);
+        }
+    }
+
+    #[test]
+    fn manifests_that_cannot_be_read_are_a_finding() {
+        let mut scene = crate::testing::status::scene(vec![]);
+        assert!(unreadable(&scene).is_none());
+        scene.gaps.push(Gap::Manifests("declared twice".into()));
+        assert_eq!(unreadable(&scene).unwrap().why, "declared twice");
+    }
+}

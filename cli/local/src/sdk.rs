@@ -1,0 +1,88 @@
+//! `althing sdk`: the folder of an agency of this machine.
+
+use std::fs;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use althing_cli::sdk::{SdkArgs, SdkFolder};
+use althing_local_edge::LocalView;
+use althing_operator::clients::ClientSet;
+use althing_operator::plan::Identity;
+use althing_operator::sdk;
+use althing_types::config::{NodeConfig, parse_node_config};
+use anyhow::{Context, ensure};
+use clap::Args;
+
+use crate::args::GlobalArgs;
+use crate::state;
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    #[command(flatten)]
+    sdk: SdkArgs,
+    /// The folder to write; run the command again to renew it
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    /// The namespace of the agency [default: the only one]
+    #[arg(short, long, value_name = "NAMESPACE")]
+    namespace: Option<String>,
+}
+
+pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+    let local = LocalView::new(&state::directory(global)?);
+    let namespace = state::namespace(&local, options.namespace.as_deref())?;
+    let agency = &options.sdk.agency;
+    let known = local.voters(&namespace)?;
+    let names: Vec<_> = known.iter().map(|it| it.as_str()).collect();
+    ensure!(
+        known.contains(agency),
+        "no agency {agency} has its keys here; there are: {}",
+        names.join(", ")
+    );
+    let nodes = local.nodes()?.into_iter();
+    let own = nodes.filter(|node| node.process.namespace == namespace && node.process.agency == *agency);
+    let own = own.map(|node| {
+        let config = parse_node_config("config.ini", &read(&node.folder.join("config.ini"))?)?;
+        Ok((node, config))
+    });
+    let own = own.collect::<anyhow::Result<Vec<_>>>()?;
+    let (node, config) = own
+        .first()
+        .with_context(|| format!("no node of {agency} runs here; start one with althing up -f DIR"))?;
+
+    let layout = local.layout();
+    let identity = Identity::Sdk(agency.clone());
+    let mut chain = read(&layout.certificate(&namespace, &identity))?;
+    if ClientSet::of(config.chain.cryptography) == ClientSet::Chain {
+        chain += &read(&layout.certificate(&namespace, &Identity::AgencyCa(agency.clone())))?;
+    }
+    // Applications trust the authorities that the node trusts for them: during a rollover, both chain certificates.
+    let trust = config.rpc.channel_tls.client_ca.as_ref();
+    let trust = trust.context("the node's config.ini has no channel_client_ca; run althing up again")?;
+    let files = [
+        (sdk::TRUST, read(&node.folder.join(trust))?),
+        (sdk::CERTIFICATE, chain),
+        (sdk::KEY, read(&layout.key(&namespace, &identity))?),
+    ];
+    let files = files.map(|(file, text)| (file.to_owned(), text)).into();
+    let peers = own.iter().map(|(_, config)| sdk::peer(channel(config))).collect();
+    let replace = format!(
+        "delete {} and run althing up",
+        layout.key(&namespace, &identity).display()
+    );
+    let folder = SdkFolder::new(&options.sdk, files, peers)?.unless_revoked(&config.blacklist, &replace)?;
+    folder.write(&options.out, global.output)?;
+    Ok(true)
+}
+
+fn channel(config: &NodeConfig) -> SocketAddr {
+    let ip = Some(config.rpc.channel_listen_ip).filter(|ip| !ip.is_unspecified());
+    SocketAddr::new(
+        ip.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),
+        config.rpc.channel_listen_port,
+    )
+}
+
+fn read(path: &Path) -> anyhow::Result<String> {
+    fs::read_to_string(path).with_context(|| format!("read {}", path.display()))
+}

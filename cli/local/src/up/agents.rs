@@ -1,0 +1,84 @@
+//! Waiting until the agents of bridges have read their chains, and noticing those that were stopped.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use althing_cli::status::{AgentHealth, BridgeState, StatusClient, Unreachable};
+use althing_cli::terminal::progress::Progress;
+use althing_local_edge::LocalView;
+use althing_operator::manifest::Manifests;
+
+use crate::namespace;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Whether there are any agents. One that is late or has a problem is no error here: the Bridge's conditions then name it.
+pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {
+    let started = Instant::now();
+    let lookouts = namespace::clients(view)?;
+    loop {
+        let scenes = StatusClient::fetch_all(&lookouts).await?;
+        let bridges = || scenes.iter().flat_map(|scene| &scene.bridges);
+        let waits: Vec<_> = bridges().filter_map(awaited).collect();
+        if waits.is_empty() || started.elapsed() > timeout {
+            return Ok(bridges().flat_map(|it| &it.signers).any(|it| it.log.is_some()));
+        }
+        progress.waiting_since(started, &format!("waiting: {}", waits.join(", ")));
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// The bridges, as `NAMESPACE/NAME`, that have agents here and are not among the manifests.
+pub(super) fn undeclared(view: &LocalView, manifests: &Manifests) -> BTreeSet<String> {
+    let mut bridges = BTreeSet::new();
+    for namespace in view.namespaces().unwrap_or_default() {
+        let declared = manifests.namespaces.get(&namespace);
+        for agent in view.agents(&namespace).unwrap_or_default() {
+            let name = agent.name.bridge();
+            if declared.is_none_or(|it| !it.bridges.contains_key(name)) {
+                bridges.insert(format!("{namespace}/{name}"));
+            }
+        }
+    }
+    bridges
+}
+
+fn awaited(bridge: &BridgeState) -> Option<String> {
+    let late = (bridge.signers.iter())
+        .filter(|it| it.state == AgentHealth::Starting || matches!(it.silence, Some(Unreachable::NoAnswer(_))));
+    let late: Vec<_> = late.map(|it| it.agency.as_str()).collect();
+    if !late.is_empty() {
+        return Some(format!("bridge {} starts at {}", bridge.name, late.join(", ")));
+    }
+    // Partners sign when they choose to.
+    let working = bridge.count(AgentHealth::Works);
+    let change = bridge.changes.iter().find(|it| usize::from(it.needed) <= working)?;
+    Some(format!("bridge {} changes: {}", bridge.name, change.summary))
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_bridge_types::{Cause, Change};
+
+    use super::*;
+    use crate::testing::status::bridge_status;
+
+    #[test]
+    fn only_that_which_ends_by_itself_is_awaited() {
+        let bridge = |third| {
+            bridge_status([Some(&[]), Some(&[Cause::NoGas]), third])
+                .bridges
+                .remove(0)
+        };
+        assert!(awaited(&bridge(Some(&[Cause::CatchingUp]))).is_some());
+        for (third, is_awaited) in [(Some(&[][..]), true), (None, false)] {
+            let mut bridge = bridge(third);
+            assert_eq!(awaited(&bridge), None);
+            bridge.changes.push(Change {
+                needed: 2,
+                ..Change::default()
+            });
+            assert_eq!(awaited(&bridge).is_some(), is_awaited);
+        }
+    }
+}

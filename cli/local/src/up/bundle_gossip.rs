@@ -1,0 +1,71 @@
+//! Hands this machine's nodes the stored bundles, and fetches those that peers have sent.
+
+use std::collections::BTreeSet;
+
+use althing_cli::terminal::progress::Progress;
+use althing_local_edge::LocalView;
+use althing_operator::bundle_gossip::{Answer, Exchange, Received};
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::plan::{NamespacePlan, Step};
+use althing_operator::status::{ConditionType, ObjectRef, Reason};
+
+use crate::rpc::NodeClient;
+
+/// A node that does not answer is left out: the next round, or its peers, make up for it. `said` has the refusals that were shown.
+pub(super) async fn exchange(
+    view: &LocalView,
+    manifests: &NamespaceManifests,
+    before: &Received,
+    said: &mut BTreeSet<String>,
+    progress: &mut Progress,
+) -> anyhow::Result<Received> {
+    let Some(exchange) = Exchange::new(manifests, &view.bundles(&manifests.namespace)?, before) else {
+        return Ok(Received::new());
+    };
+    let mut answers = vec![];
+    for node in view
+        .processes(&manifests.namespace)?
+        .iter()
+        .filter(|it| it.pid.is_some())
+    {
+        let client = NodeClient::reader(node)?;
+        let Ok::<Answer, _>(answer) = client.post("/", &exchange.ask()).await else {
+            continue;
+        };
+        if let Some(request) = exchange.hand_over(&node.process.node, &answer)
+            && let Ok(second) = client.post::<Answer>("/", &request).await
+        {
+            for why in second.refusals(&answer) {
+                let line = format!("Node/{} refuses a bundle: {why}", node.process.node);
+                if said.insert(line.clone()) {
+                    progress.done(&line);
+                }
+            }
+        }
+        answers.push(answer);
+    }
+    Ok(exchange.received(answers))
+}
+
+/// The groups whose genesis a plan records.
+pub(super) fn founded(plan: &NamespacePlan) -> impl Iterator<Item = ObjectRef> {
+    plan.steps.iter().filter_map(|step| match step {
+        Step::RecordGenesis(record) => Some(ObjectRef::Group(record.group.clone())),
+        _ => None,
+    })
+}
+
+/// A line for each of these groups that lacks a partner's signed hash, if a node runs here that could bring it.
+pub(super) fn unconfirmed(plans: &[NamespacePlan], groups: &[ObjectRef]) -> Vec<String> {
+    let plans = plans.iter().filter(|plan| !plan.desired.processes.is_empty());
+    let statuses = plans
+        .flat_map(|plan| &plan.statuses)
+        .filter(|it| groups.contains(&it.object));
+    let waiting = statuses.filter(|it| {
+        it.condition(ConditionType::Reconciling)
+            .is_some_and(|it| it.reason == Reason::GenesisUnconfirmed)
+    });
+    waiting
+        .map(|it| format!("{} waits until its other members apply it", it.object))
+        .collect()
+}

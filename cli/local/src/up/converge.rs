@@ -1,0 +1,370 @@
+//! Rounds of plan and apply until nothing is left to do.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use althing_cli::terminal::progress::Progress;
+use althing_local_edge::{LocalEdge, LocalReports, LocalView};
+use althing_operator::bundle_gossip::Received;
+use althing_operator::edge;
+use althing_operator::governance::Stage;
+use althing_operator::manifest::Manifests;
+use althing_operator::name::NodeName;
+use althing_operator::plan::disruption::Rule;
+use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
+use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
+use anyhow::bail;
+use jiff::Timestamp;
+
+use super::bundle_gossip;
+use super::routine::Routine;
+use crate::chain;
+
+/// The pause between two polls while a node waits for its turn.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Starts of one node in one run; more means that it does not stay up.
+const STARTS_MAX: u32 = 3;
+/// Rounds with steps: keys, certificates, genesis, files, processes, and one for every node that restarts in turn.
+const ROUNDS_MAX: u32 = 1000;
+
+/// Rounds in a row for new bundles alone, so that a partner that keeps signing holds up no run.
+const REPEATS_MAX: u32 = 4;
+
+/// Descriptions of the work that remains when no further step is possible.
+#[derive(Debug, Default)]
+pub(super) struct Remaining {
+    /// Objects whose own manifest must change.
+    pub(super) stalled: Vec<String>,
+    /// Objects that wait for something that is not there yet.
+    pub(super) waiting: Vec<String>,
+    /// Groups whose chain differs from the manifests, and nodes that are not in sync.
+    pub(super) undecided: Vec<String>,
+    /// Leases that own agencies still have, for nodes that are not back yet.
+    pub(super) leases: Vec<String>,
+    /// The reasons why rollovers of a chain certificate are waiting.
+    pub(super) rollovers: Vec<String>,
+    /// Settings of ready nodes that are not in force, or that conflict since a vote.
+    pub(super) notes: Vec<String>,
+    /// Risks that the manifests ask for.
+    pub(super) warnings: Vec<String>,
+}
+
+impl Remaining {
+    fn of(plans: &[NamespacePlan]) -> Self {
+        let notes = plans.iter().flat_map(|plan| {
+            let statuses = plan.statuses.iter();
+            statuses.filter_map(|status| Some(format!("{} {}: {}", plan.namespace, status.object, status.notes()?)))
+        });
+        Self {
+            stalled: objects(plans, ConditionType::Stalled, ConditionStatus::True),
+            waiting: objects(plans, ConditionType::Reconciling, ConditionStatus::True),
+            undecided: objects(plans, ConditionType::InSync, ConditionStatus::False),
+            leases: held_leases(plans),
+            rollovers: rollovers(plans),
+            notes: notes.collect(),
+            warnings: [ConditionType::WellKnownKey, ConditionType::Disturbed]
+                .map(|it| objects(plans, it, ConditionStatus::True))
+                .concat(),
+        }
+    }
+}
+
+/// Applies until every namespace is at rest: no step is left, no vote is on its way, and, where `until_agreed` says so, no change
+/// takes its steps on a chain, no lease is held there any more, and no node has yet to follow a chain certificate.
+/// `remaining` is that of the last complete round, also after an error.
+pub(super) async fn converge(
+    edge: &mut LocalEdge,
+    manifests: &Manifests,
+    until_agreed: bool,
+    timeout: Duration,
+    progress: &mut Progress,
+    remaining: &mut Remaining,
+) -> anyhow::Result<()> {
+    let view = LocalView::new(edge.layout().root());
+    let mut starts = BTreeMap::new();
+    let mut last_step = Instant::now();
+    let mut rounds_with_steps = 0;
+    let mut voted = BTreeSet::new();
+    let mut refused = BTreeSet::new();
+    let mut copies = vec![];
+    let mut routine = Routine::default();
+    let mut received = BTreeMap::<_, Received>::new();
+    let mut founded = vec![];
+    let mut repeats = 0;
+    let mut is_upgrade = false;
+    loop {
+        let mut plans = Vec::new();
+        let mut has_new_records = false;
+        for namespace in manifests.namespaces.values() {
+            let stored = view.bundles(&namespace.namespace)?;
+            let received = received.entry(&namespace.namespace).or_default();
+            *received = bundle_gossip::exchange(&view, namespace, received, &mut refused, progress).await?;
+            let reports = LocalReports {
+                received: received.clone(),
+                chains: chain::fetch_chains(&view, &namespace.namespace).await?,
+                nodes: chain::fetch_reports(&view, &namespace.namespace).await?,
+            };
+            edge.set_reports(&namespace.namespace, reports);
+            let mut crashing = None;
+            let round = edge::round(edge, manifests, namespace, Timestamp::now(), |step| {
+                routine.add(step, progress);
+                progress.step(&step.to_string());
+                crashing = count_start(&mut starts, step).or_else(|| crashing.take());
+            });
+            if round.is_err() || crashing.is_some() {
+                routine.report(progress);
+            }
+            let plan = round?;
+            if let Some(node) = crashing {
+                bail!("{node} was started {STARTS_MAX} times and does not stay up; althing doctor says why");
+            }
+            has_new_records |= view.bundles(&namespace.namespace)? != stored;
+            founded.extend(bundle_gossip::founded(&plan));
+            if let Some(warning) = untried_starts(&plan) {
+                progress.done(&warning);
+            }
+            plans.push(plan);
+        }
+        *remaining = Remaining::of(&plans);
+        let disruptions = plans.iter().flat_map(|plan| &plan.disruptions);
+        let has_new_program = disruptions
+            .clone()
+            .any(|it| it.reason == DisruptionReason::ContainerChanged);
+        if has_new_program && !std::mem::replace(&mut is_upgrade, true) {
+            progress.done("the node's program has changed: nodes restart with it in turn");
+        }
+        let waits_for = |wanted| {
+            disruptions
+                .clone()
+                .any(|it| matches!(it.verdict, Verdict::Blocked { rule, .. } if rule == wanted))
+        };
+        let is_stopped = waits_for(Rule::UpgradeStopped);
+        let awaits_canary = waits_for(Rule::NewImageProvenFirst);
+        let (blocked, needs_pause) = blocked(disruptions.map(|it| (&it.node, &it.verdict)));
+        if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
+            rounds_with_steps += 1;
+            if rounds_with_steps > ROUNDS_MAX {
+                bail!("the plan does not converge; its last step is always: {step}");
+            }
+            last_step = Instant::now();
+            continue;
+        }
+        // The next round puts new records in force, and hands them to the nodes.
+        repeats = if has_new_records { repeats + 1 } else { 0 };
+        if (1..=REPEATS_MAX).contains(&repeats) {
+            continue;
+        }
+        routine.report(progress);
+        let unsent = vote(&view, &plans, &mut voted, progress).await;
+        let changes = in_progress(&plans);
+        // A change on the chain may yet give the group a sealer to spare.
+        let needs_person = needs_pause && changes.is_empty();
+        let in_progress = if until_agreed {
+            [changes, held_leases(&plans), rollovers(&plans)].concat()
+        } else {
+            vec![]
+        };
+        // A large ledger takes longer than any timeout, so each percent counts as a step.
+        if std::mem::replace(&mut copies, waiting_for(&plans, &[Reason::Moving, Reason::TakingOver])) != copies {
+            last_step = Instant::now();
+        }
+        // A node says so until its first connection, too, and may then have to copy.
+        let connecting = waiting_for(&plans, &[Reason::StoreUnavailable]);
+        let passing = [unsent, in_progress, connecting, copies.clone()].concat();
+        if passing.is_empty() && blocked.is_empty() {
+            // The other members may take days, which is no failure of this run.
+            let partners = bundle_gossip::unconfirmed(&plans, &founded);
+            if partners.is_empty() || last_step.elapsed() > timeout {
+                return Ok(());
+            }
+            progress.waiting_since(last_step, &partners.join("; "));
+            tokio::time::sleep(POLL_INTERVAL).await;
+            continue;
+        }
+        if is_stopped || (passing.is_empty() && needs_person) {
+            let all_at_once = if has_new_program && !is_stopped {
+                "\nor give all nodes the new program at once: althing down, then althing up"
+            } else {
+                ""
+            };
+            bail!(
+                "this is still waited for, and needs you:\n{}{all_at_once}",
+                blocked.join("\n")
+            );
+        }
+        // A refused store is no reason to wait, but may be why others do.
+        let waits = [blocked, passing, waiting_for(&plans, &[Reason::StoreRefused])].concat();
+        let timeout = timeout
+            + if awaits_canary {
+                edge.canary_period().unsigned_abs()
+            } else {
+                Duration::ZERO
+            };
+        if last_step.elapsed() > timeout {
+            bail!(
+                "after {} s this is still waited for:\n{}",
+                timeout.as_secs(),
+                waits.join("\n")
+            );
+        }
+        progress.waiting_since(last_step, &waits.join("; "));
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// A warning about nodes that start with a new program. They had no process, so there is no turn and no canary period.
+fn untried_starts(plan: &NamespacePlan) -> Option<String> {
+    let nodes = plan.steps.iter().filter_map(|step| {
+        let Step::StartProcess(process) = step else { return None };
+        let object = ObjectRef::Node(process.node.clone());
+        let facts = &plan.statuses.iter().find(|it| it.object == object)?.facts;
+        let last = facts.image.as_ref()?;
+        let next = process.image()?;
+        (next != last && Some(next) != facts.previous_image.as_ref()).then_some(process.node.as_str())
+    });
+    let nodes = nodes.collect::<Vec<_>>().join(", ");
+    (!nodes.is_empty())
+        .then(|| format!("warning: the node's program has changed, and was started without a canary period on {nodes}"))
+}
+
+/// Sends the votes of the plans, and describes those that are not committed yet.
+async fn vote(
+    view: &LocalView,
+    plans: &[NamespacePlan],
+    voted: &mut BTreeSet<String>,
+    progress: &mut Progress,
+) -> Vec<String> {
+    let mut waits = vec![];
+    for plan in plans {
+        for act in &plan.acts {
+            if voted.insert(act.to_string()) {
+                progress.done(&act.to_string());
+            }
+        }
+        waits.extend(plan.acts.iter().map(ToString::to_string));
+        // A failed submission is retried; its error is reported on timeout.
+        if let Err(error) = chain::submit(view, &plan.namespace, &plan.acts).await {
+            waits.push(format!("{error:#}"));
+        }
+    }
+    waits
+}
+
+/// The objects that are not ready for one of these reasons, with their messages.
+fn waiting_for(plans: &[NamespacePlan], reasons: &[Reason]) -> Vec<String> {
+    let statuses = plans.iter().flat_map(|plan| &plan.statuses);
+    let waiting = statuses.filter_map(|status| {
+        let found = status.condition(ConditionType::Reconciling)?;
+        reasons
+            .contains(&found.reason)
+            .then(|| format!("{}: {}", status.object, found.message))
+    });
+    waiting.collect()
+}
+
+/// The chain certificates that nodes have yet to follow.
+fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
+    let conditions = plans
+        .iter()
+        .flat_map(|plan| &plan.statuses)
+        .flat_map(|status| status.conditions.iter().map(move |condition| (status, condition)));
+    let waiting = conditions.filter(|(_, condition)| condition.reason == Reason::RolloverWaits);
+    waiting
+        .map(|(status, condition)| format!("{}: {}", status.object, condition.message))
+        .collect()
+}
+
+/// The approved changes that are still being applied, and the groups whose state no node has reported yet.
+fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
+    let groups = plans.iter().flat_map(|plan| &plan.statuses);
+    groups
+        .flat_map(|status| {
+            let approved = status
+                .facts
+                .changes
+                .iter()
+                .filter(|change| change.stage == Stage::Approved);
+            let approved = approved.map(|change| {
+                let why = change.blocked_by.as_deref().unwrap_or("it is being applied");
+                format!("{} becomes {} in {}: {why}", change.subject, change.to, status.object)
+            });
+            let silent = status
+                .condition(ConditionType::InSync)
+                .filter(|found| found.reason == Reason::NotObserved && matches!(status.object, ObjectRef::Group(_)));
+            approved
+                .chain(silent.map(|found| format!("{}: {}", status.object, found.message)))
+                .collect::<Vec<_>>()
+        })
+        .collect()
+}
+
+/// The leases of own agencies. Other agencies wait for them, and this program cannot release them after it exits.
+fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
+    let leases = plans.iter().flat_map(|plan| &plan.leases);
+    leases
+        .map(|lease| format!("{} still has the lease of {}", lease.node, lease.group))
+        .collect()
+}
+
+/// Counts starts; the node when it is one too many.
+fn count_start(starts: &mut BTreeMap<NodeName, u32>, step: &Step) -> Option<NodeName> {
+    let (Step::StartProcess(process) | Step::RestartProcess(process)) = step else {
+        return None;
+    };
+    let count = starts.entry(process.node.clone()).or_insert(0);
+    *count += 1;
+    (*count > STARTS_MAX).then(|| process.node.clone())
+}
+
+/// The blocked disruptions, one line for each reason; and whether there are some, and all wait for a pause that a person must announce.
+fn blocked<'a>(verdicts: impl Iterator<Item = (&'a NodeName, &'a Verdict)>) -> (Vec<String>, bool) {
+    let mut reasons: BTreeMap<(Rule, &str), Vec<&str>> = BTreeMap::new();
+    for (node, verdict) in verdicts {
+        if let Verdict::Blocked { rule, why } = verdict {
+            reasons.entry((*rule, why.as_str())).or_default().push(node.as_str());
+        }
+    }
+    let needs_pause = !reasons.is_empty() && reasons.keys().all(|(rule, _)| *rule == Rule::AnnouncedPauseOnly);
+    let lines = reasons.iter().map(|((rule, why), nodes)| {
+        let verb = if nodes.len() == 1 { "waits" } else { "wait" };
+        format!("{} {verb} ({rule}): {why}", nodes.join(", "))
+    });
+    (lines.collect(), needs_pause)
+}
+
+/// Objects of which this holds, and why.
+fn objects(plans: &[NamespacePlan], condition: ConditionType, truth: ConditionStatus) -> Vec<String> {
+    let statuses = plans
+        .iter()
+        .flat_map(|plan| plan.statuses.iter().map(move |status| (&plan.namespace, status)));
+    statuses
+        .filter(|(_, status)| status.condition(condition).is_some_and(|found| found.status == truth))
+        .map(|(namespace, status)| {
+            let message = status
+                .condition(condition)
+                .map_or("", |condition| condition.message.as_str());
+            format!("{namespace} {}: {message}", status.object)
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wait_for_a_pause_is_said_once_and_needs_a_person() {
+        let nodes = ["a", "b"].map(|name| NodeName::new(name).unwrap());
+        let of = |rule| {
+            let verdict = Verdict::Blocked {
+                rule,
+                why: "why".to_owned(),
+            };
+            blocked(nodes.iter().map(|node| (node, &verdict)))
+        };
+        let (lines, needs_pause) = of(Rule::AnnouncedPauseOnly);
+        assert_eq!(lines, ["a, b wait (only in an announced pause): why"]);
+        assert!(needs_pause);
+        assert!(!of(Rule::SuccessorFirst).1);
+    }
+}

@@ -1,0 +1,92 @@
+//! Reading the folder of manifests.
+
+use std::fs;
+use std::path::Path;
+
+use althing_cli::paths::manifest_files;
+use althing_operator::manifest::{self, FILE_BYTES_MAX, Manifests, SourceFile};
+use althing_operator::name::Namespace;
+use anyhow::{Context, bail};
+
+/// Objects that name no namespace are in this one, as `kubectl` has it.
+const DEFAULT_NAMESPACE: &str = "default";
+/// Reads one file, or every manifest directly in a folder, in the order of their names.
+pub(crate) fn read(path: &Path) -> anyhow::Result<Manifests> {
+    let files = manifest_files(path)?
+        .iter()
+        .map(|file| source(file))
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    if files.is_empty() {
+        bail!("{} holds no manifest (*.yaml, *.yml, *.json)", path.display());
+    }
+    match manifest::read(&files, &Namespace::new(DEFAULT_NAMESPACE)?) {
+        Ok(manifests) => Ok(manifests),
+        Err(errors) => {
+            let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
+            bail!(
+                "the manifests are not accepted, nothing was done:\n{}",
+                lines.join("\n")
+            )
+        }
+    }
+}
+
+/// As [`read`], for `up`, which stops the nodes that its manifests do not declare. One more file, given alone as to `kubectl apply`,
+/// would stop them all.
+pub(super) fn read_whole(path: &Path) -> anyhow::Result<Manifests> {
+    let manifests = read(path)?;
+    if let Some(part) = manifests.namespaces.values().find(|all| all.consortiums.is_empty()) {
+        bail!(
+            "{} declares no Consortium in namespace {}, nothing was done. `up` takes all manifests together, and stops the nodes that they leave \
+             out: put this one into the folder of the others, and give that folder to -f",
+            path.display(),
+            part.namespace
+        );
+    }
+    Ok(manifests)
+}
+
+fn source(path: &Path) -> anyhow::Result<SourceFile> {
+    let failed = || format!("read {}", path.display());
+    let length = fs::metadata(path).with_context(failed)?.len();
+    if length > FILE_BYTES_MAX as u64 {
+        bail!(
+            "{} has {length} bytes; at most {FILE_BYTES_MAX} are accepted",
+            path.display()
+        );
+    }
+    Ok(SourceFile {
+        name: path.display().to_string(),
+        text: fs::read_to_string(path).with_context(failed)?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn manifest_is_refused_when_given_without_its_consortium() {
+        let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy/samples/four-agencies");
+        assert!(read_whole(&sample).is_ok());
+        let refusal = read_whole(&sample.join("groups.yaml")).unwrap_err().to_string();
+        assert!(refusal.contains("no Consortium in namespace trade"), "{refusal}");
+    }
+
+    #[test]
+    fn an_empty_folder_and_a_missing_one_say_so() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(
+            read(folder.path())
+                .unwrap_err()
+                .to_string()
+                .contains("holds no manifest")
+        );
+        assert!(
+            read(&folder.path().join("nowhere"))
+                .unwrap_err()
+                .to_string()
+                .contains("nowhere")
+        );
+    }
+}

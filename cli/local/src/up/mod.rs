@@ -1,0 +1,211 @@
+//! `althing up`: starts or updates the consortium that the manifests describe.
+
+mod agents;
+mod apply;
+mod bundle_gossip;
+mod clock;
+mod converge;
+mod manifests;
+mod routine;
+mod source;
+mod wait;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use althing_cli::status::{NamespaceStatus, NodeHealth, StatusClient, render};
+use althing_cli::terminal::output::{self, Format};
+use althing_cli::terminal::paint::Painter;
+use althing_cli::terminal::progress::Progress;
+use althing_cli::terminal::wrap::COLUMNS;
+use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
+use althing_operator::manifest::Manifests;
+use althing_operator::plan::disruption::CANARY_SECONDS;
+use clap::Args;
+use jiff::SignedDuration;
+
+use crate::args::GlobalArgs;
+use crate::{binary, chain, namespace, state};
+
+pub(crate) use apply::apply;
+pub(crate) use manifests::read;
+pub(crate) use source::last_source;
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// All manifests: a folder, or one file [default: those of the last up]
+    #[arg(short, long, value_name = "DIR")]
+    file: Option<PathBuf>,
+    /// The node's binary [default: beside this program, else on PATH]
+    #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY")]
+    node_binary: Option<PathBuf>,
+    /// Add this offset to all ports; it cannot change after the first node is created
+    #[arg(long, value_name = "N", env = "ALTHING_PORT_OFFSET", default_value_t = 0)]
+    port_offset: u16,
+    /// How long to wait for the groups' first blocks and for each node's turn to restart, in seconds
+    #[arg(long, value_name = "SECONDS", default_value_t = 120)]
+    timeout: u64,
+    /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if it ends there
+    #[arg(long, value_name = "SECONDS", env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
+    canary_seconds: u32,
+    /// Renew certificates even if the clock has jumped since the last run
+    #[arg(long)]
+    accept_clock: bool,
+}
+
+/// Applies, waits, shows; false when something needs a person.
+pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+    let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
+    settings.port_offset = options.port_offset;
+    settings.canary_period = SignedDuration::from_secs(options.canary_seconds.into());
+    let view = LocalView::new(&settings.state);
+    let path = options.file.clone().map_or_else(|| source::only(&view), Ok)?;
+    let manifests = manifests::read_whole(&path)?;
+    let timeout = Duration::from_secs(options.timeout);
+
+    let left_out = agents::undeclared(&view, &manifests);
+    let mut progress = Progress::new();
+    let mut remaining = converge::Remaining::default();
+    let applied = async {
+        let mut edge = LocalEdge::open(settings.clone())?;
+        clock::check(&mut edge, &manifests, options.accept_clock)?;
+        let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await;
+        // Also after a failure, whose remedy is to run `up` again.
+        let recorded = source::record(&view, &manifests, &path);
+        converged.and(recorded)?;
+        // Releases the state directory, so that other commands such as `down` can run during the wait.
+        drop(edge);
+        wait::for_first_blocks(&view, timeout, &mut progress).await?;
+        let has_agents = agents::wait(&view, timeout, &mut progress).await?;
+        let until_agreed =
+            declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
+        if until_agreed || has_agents || has_partners(&manifests) || has_recovered_group(&view, &manifests).await? {
+            let mut edge = LocalEdge::open(settings)?;
+            converge::converge(
+                &mut edge,
+                &manifests,
+                until_agreed,
+                timeout,
+                &mut progress,
+                &mut remaining,
+            )
+            .await?;
+        }
+        for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
+            progress.done(&format!("waits: {obstacle}"));
+        }
+        anyhow::Ok(())
+    }
+    .await;
+    // Also after a timeout, of which these are often the cause.
+    for note in &remaining.notes {
+        progress.done(&format!("note: {note}"));
+    }
+    for bridge in left_out.difference(&agents::undeclared(&view, &manifests)) {
+        progress.done(&format!(
+            "note: Bridge {bridge} is deployed and no longer among the manifests, so its agents here were stopped. \
+             Its contracts still accept tokens; to carry them, declare it again"
+        ));
+    }
+    for warning in &remaining.warnings {
+        progress.done(&format!("warning: {warning}"));
+    }
+    for obstacle in &remaining.stalled {
+        progress.done(&format!("needs you: {obstacle}"));
+    }
+    progress.finish();
+    applied?;
+    let scenes = StatusClient::fetch_all(&namespace::clients(&view)?).await?;
+    output::text(&match global.output {
+        Format::Json => render::json(&scenes)?,
+        Format::Table => summary(&scenes),
+    })?;
+    check_not_halted(&scenes)?;
+    Ok(remaining.stalled.is_empty())
+}
+
+/// Fails if a declared group has halted on an own node.
+fn check_not_halted(scenes: &[NamespaceStatus]) -> anyhow::Result<()> {
+    let halted = render::own_nodes(scenes).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
+    let names: Vec<_> = halted.map(|node| node.name.as_str()).collect();
+    anyhow::ensure!(
+        names.is_empty(),
+        "a group has halted on {}; althing doctor says why",
+        names.join(", ")
+    );
+    Ok(())
+}
+
+/// The groups, and where to look next.
+fn summary(scenes: &[NamespaceStatus]) -> String {
+    let ready = render::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
+    let ready = ready.count();
+    let all = render::own_nodes(scenes).count();
+    let mut groups = render::group_tables(scenes, COLUMNS, Painter::for_stdout());
+    let bridges = render::bridges(scenes, COLUMNS, Painter::for_stdout());
+    if !bridges.is_empty() {
+        groups = format!("{groups}\n{bridges}");
+    }
+    for group in scenes.iter().flat_map(|scene| &scene.groups) {
+        if !group.declared && !group.live.is_empty() {
+            groups += &format!(
+                "\nGroup {} has no manifest and keeps running: removing a manifest stops no ledger. To stop it, see althing doctor.\n",
+                group.id
+            );
+        }
+    }
+    let suspended = match render::own_nodes(scenes)
+        .filter(|node| node.state == NodeHealth::Suspended)
+        .count()
+    {
+        0 => String::new(),
+        count => format!(", {count} suspended"),
+    };
+    format!(
+        "\n{groups}\n{ready} of {all} nodes are ready{suspended}. Details: althing status. In a browser: althing web\n"
+    )
+}
+
+/// Such a chain is compared with `spec.recovery` once more, because nodes that had just started did not answer before.
+async fn has_recovered_group(view: &LocalView, manifests: &Manifests) -> anyhow::Result<bool> {
+    for namespace in manifests.namespaces.keys() {
+        let chains = chain::fetch_chains(view, namespace).await?;
+        if chains.values().any(|chain| !chain.governance.recoveries().is_empty()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether any Agency is external. Bundles for it include checkpoints, which exist only after a group's first block.
+fn has_partners(manifests: &Manifests) -> bool {
+    let namespaces = manifests.namespaces.values();
+    let mut agencies = namespaces.flat_map(|namespace| namespace.agencies.values());
+    agencies.any(|agency| agency.spec.external.is_some())
+}
+
+/// Whether any Group has `spec.agreed`.
+fn declares_changes(manifests: &Manifests) -> bool {
+    let namespaces = manifests.namespaces.values();
+    let mut groups = namespaces.flat_map(|namespace| namespace.groups.values());
+    groups.any(|group| group.spec.agreed.is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::status::{node, scene};
+
+    #[test]
+    fn halted_node_fails_the_command() {
+        let mut scenes = [scene(vec![node("a", Some(7), &["a"])])];
+        check_not_halted(&scenes).unwrap();
+        scenes[0].nodes[0].groups[0].halted = true;
+        assert!(
+            check_not_halted(&scenes)
+                .unwrap_err()
+                .to_string()
+                .contains("halted on a;")
+        );
+    }
+}

@@ -1,0 +1,46 @@
+//! Sums up the steps that a person does not want to read one by one.
+
+use std::collections::BTreeMap;
+
+use althing_cli::terminal::progress::Progress;
+use althing_operator::plan::Step;
+use althing_operator::status::abridge_list;
+
+/// The steps since the last report.
+#[derive(Debug, Default)]
+pub(super) struct Routine {
+    /// By their place in the line, and their name.
+    made: BTreeMap<(u8, &'static str), u32>,
+    started: Vec<String>,
+}
+
+impl Routine {
+    /// A step that disturbs a running node is reported at once.
+    pub(super) fn add(&mut self, step: &Step, progress: &mut Progress) {
+        let kind = match step {
+            Step::CreateKey(_) => (0, "key"),
+            Step::CreateRequest(_) => (1, "certificate request"),
+            Step::IssueCertificate(_) | Step::StoreCertificate { .. } => (2, "certificate"),
+            Step::Attest(_) => (3, "signature"),
+            Step::RecordGenesis(_) => (4, "group"),
+            Step::WriteFile(_) => (5, "file"),
+            Step::StartProcess(process) => return self.started.push(process.node.to_string()),
+            _ => {
+                self.report(progress);
+                return progress.done(&step.to_string());
+            }
+        };
+        *self.made.entry(kind).or_default() += 1;
+    }
+
+    pub(super) fn report(&mut self, progress: &mut Progress) {
+        let Self { made, started } = std::mem::take(self);
+        let counted = |((_, name), count)| format!("{count} {name}{}", if count == 1 { "" } else { "s" });
+        let made: Vec<_> = made.into_iter().map(counted).collect();
+        for (verb, list) in [("made", made), ("started", abridge_list(started.iter()))] {
+            if !list.is_empty() {
+                progress.done(&format!("{verb} {}", list.join(", ")));
+            }
+        }
+    }
+}

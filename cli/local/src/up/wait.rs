@@ -1,0 +1,181 @@
+//! Waiting until every group has committed its first blocks, with a transaction for each that there would not be otherwise.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use althing_cli::status::{GroupState, NamespaceStatus, StatusClient, render};
+use althing_cli::terminal::progress::Progress;
+use althing_local_edge::LocalView;
+use anyhow::bail;
+
+use crate::rpc::NodeClient;
+use crate::{first_block, namespace};
+
+/// The pause between two polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How long a transaction may take to become a block before another is sent: a pool forgets when its node restarts.
+const RESEND_AFTER: Duration = Duration::from_secs(10);
+/// How long a ready node may take to start a group whose files it has just been given. One that does not answer for it by then is not waited
+/// for: a person may have stopped the group there.
+const GROUP_START_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Waits until every node is ready and every group has its first blocks.
+pub(super) async fn for_first_blocks(
+    view: &LocalView,
+    timeout: Duration,
+    progress: &mut Progress,
+) -> anyhow::Result<()> {
+    let started = Instant::now();
+    let mut senders = BTreeMap::<_, Sender>::new();
+    let lookouts = namespace::clients(view)?;
+    let mut copied = 0;
+    let mut last_copied = started;
+    loop {
+        let scenes = StatusClient::fetch_all(&lookouts).await?;
+        let groups = scenes
+            .iter()
+            .flat_map(|scene| scene.groups.iter().map(move |it| (scene, it)));
+        // A group that no manifest declares is not waited for, and is sent nothing. Nor is one that lists none of the nodes here.
+        let (outside, inside): (Vec<_>, Vec<_>) = groups
+            .filter(|(_, group)| group.declared)
+            .partition(|(scene, group)| scene.hosts(group.id).all(|(_, member)| member.is_outside()));
+        for (_, group) in &inside {
+            let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
+            let Some(height) = sender.height_to_leave(group, Instant::now()) else {
+                continue;
+            };
+            if send(view, group, height).await {
+                sender.last = Some((height, Instant::now()));
+            }
+        }
+        let missing = missing(&scenes, inside.iter().map(|(_, group)| *group));
+        if missing.is_empty() {
+            let mut members = render::own_nodes(&scenes).flat_map(|node| &node.groups);
+            if members.all(|member| member.height.is_some() || member.is_outside() || !member.declared)
+                || started.elapsed() > GROUP_START_TIMEOUT
+            {
+                for name in outside.iter().map(|(_, group)| group.label()) {
+                    progress.done(&format!(
+                        "no node here is a member of {name}; its members learn of your request through their nodes, or from althing bundle export --group {name}"
+                    ));
+                }
+                return Ok(());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+            continue;
+        }
+        // A takeover of a large state may take longer than the timeout.
+        let members = render::own_nodes(&scenes).flat_map(|node| &node.groups);
+        let percents = members.filter_map(|member| member.store.as_ref()?.percent);
+        if std::mem::replace(&mut copied, percents.map(u64::from).sum::<u64>()) < copied {
+            last_copied = Instant::now();
+        }
+        if last_copied.elapsed() > timeout {
+            let seconds = timeout.as_secs();
+            bail!(
+                "after {seconds} s this is still missing:\n{}\nalthing doctor says why",
+                missing.join("\n")
+            );
+        }
+        progress.waiting_since(started, &format!("waiting: {}", missing.join(", ")));
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Tracks the last transaction sent to one group.
+#[derive(Debug, Default)]
+struct Sender {
+    /// At which height, and when.
+    last: Option<(u64, Instant)>,
+}
+
+impl Sender {
+    /// The height that only a transaction of ours makes the group leave.
+    fn height_to_leave(&self, group: &GroupState, now: Instant) -> Option<u64> {
+        let height = group.height.filter(|height| *height < first_block::HEIGHT)?;
+        let is_under_way = self
+            .last
+            .is_some_and(|(at, sent)| at == height && now.duration_since(sent) < RESEND_AFTER);
+        (group.live.len() >= group.quorum && !is_under_way).then_some(height)
+    }
+}
+
+/// Sends it through the first node of the group that takes it; a node that is not ready for it is asked again later.
+async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
+    let (Some(genesis), Ok(nodes)) = (&group.genesis, view.processes(&group.namespace)) else {
+        return false;
+    };
+    for node in nodes {
+        let process = &node.process;
+        let is_member = process.groups.iter().any(|member| member.id == group.id);
+        if !is_member || node.pid.is_none() {
+            continue;
+        }
+        let Ok(client) = NodeClient::reader(&node) else {
+            continue;
+        };
+        if first_block::send(&client, genesis, height).await.is_ok() {
+            return true;
+        }
+        if let Ok(key) = view.governance_key(&process.namespace, &process.agency)
+            && first_block::send_as(&client, genesis, height, &key).await.is_ok()
+        {
+            return true;
+        }
+    }
+    false
+}
+
+/// Describes the conditions that are not met yet.
+fn missing<'a>(scenes: &[NamespaceStatus], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
+    let nodes = render::own_nodes(scenes).filter(|node| !node.state.is_as_declared());
+    let nodes = nodes.map(|node| match &node.not_ready {
+        Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
+        _ => format!("{} is {}", node.name, node.state.as_str()),
+    });
+    let groups = groups.filter_map(|group| match group.height {
+        None => Some(format!("group {} does not answer", group.id)),
+        Some(first_block::HEIGHT..) => None,
+        Some(height) => Some(format!(
+            "group {} is at block {height} of {} ({} of {} sealers live)",
+            group.id,
+            first_block::HEIGHT,
+            group.live.len(),
+            group.sealers.len()
+        )),
+    });
+    nodes.chain(groups).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::status::{node, scene};
+
+    fn group(height: u64, live: usize) -> GroupState {
+        let mut group = scene(vec![node("a", Some(height), &["a", "b", "c", "d"])])
+            .groups
+            .remove(0);
+        group.live = group.sealers[..live].to_vec();
+        group
+    }
+
+    #[test]
+    fn sender_submits_once_for_each_first_block_only() {
+        let now = Instant::now();
+        let mut sender = Sender::default();
+        assert_eq!(sender.height_to_leave(&group(0, 4), now), Some(0));
+        sender.last = Some((0, now));
+        assert_eq!(sender.height_to_leave(&group(0, 4), now), None);
+        assert_eq!(sender.height_to_leave(&group(1, 4), now), Some(1));
+        assert_eq!(sender.height_to_leave(&group(2, 4), now), None);
+    }
+
+    #[test]
+    fn sender_waits_for_quorum_and_resends_lost_transaction() {
+        let now = Instant::now();
+        let sender = Sender { last: Some((1, now)) };
+        assert_eq!(sender.height_to_leave(&group(1, 2), now + RESEND_AFTER), None);
+        assert_eq!(sender.height_to_leave(&group(1, 3), now + RESEND_AFTER), Some(1));
+    }
+}

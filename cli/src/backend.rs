@@ -1,0 +1,146 @@
+//! Access to one namespace, on this machine or on a cluster, with the permissions of the user.
+//!
+//! A [`Backend`] only performs input and output. Decisions belong in the commands, so that both programs follow the same rules.
+
+use std::path::Path;
+use std::pin::Pin;
+use std::time::Duration;
+
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::pki::PrivateKey;
+use althing_types::Genesis;
+use althing_types::genesis::Cryptography;
+use futures::future::LocalBoxFuture;
+use serde_json::Value;
+
+use crate::doctor::Finding;
+use crate::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
+
+/// Bytes of an ABI file. A compiler's artefact also holds code and syntax trees.
+pub const ABI_FILE_BYTES_MAX: usize = 8 << 20;
+/// ABI files of a namespace; further ones are ignored.
+pub const ABI_FILES_MAX: usize = 500;
+/// The time limit of an administrative request. A node waits for requests in progress before it stops a group.
+pub const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The result of a backend, boxed so that the trait can be an object.
+pub type Pending<'a, T> = Pin<Box<dyn Future<Output = anyhow::Result<T>> + Send + 'a>>;
+
+/// A file that should hold a contract's ABI. It is not checked yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AbiFile {
+    /// `contracts/Token.json`, or `CONFIGMAP/KEY`.
+    pub name: String,
+    /// Its content, or why that cannot be read.
+    pub text: Result<String, String>,
+}
+
+/// What is known about a namespace without querying its nodes.
+#[derive(Clone, Debug)]
+pub struct Inventory {
+    pub index: NamespaceIndex,
+    /// The consortium's cryptography, or `None` if it has not been recorded yet.
+    pub edition: Option<Cryptography>,
+    /// The nodes that have a configuration here, whether or not they run, sorted by name.
+    pub configured: Vec<ConfiguredNode>,
+    /// The nodes whose process or pod is running, sorted by name.
+    pub running: Vec<RunningNode>,
+}
+
+/// A node, and the external storage that it is configured with.
+#[derive(Clone, Debug)]
+pub struct ConfiguredNode {
+    pub name: NodeName,
+    /// Whether it has an external database.
+    pub has_store: bool,
+    /// Whether it has a backup target.
+    pub has_backups: bool,
+}
+
+/// A node of the namespace whose process or pod is running. It does not necessarily respond.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RunningNode {
+    pub name: NodeName,
+    /// The agency that administers the node.
+    pub agency: AgencyName,
+    /// The `host:port` of its JSON-RPC listener.
+    pub end_point: String,
+    /// The id and name of each group that the manifests assign to it.
+    pub groups: Vec<(u32, GroupName)>,
+}
+
+/// The credentials that a request is sent with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Access {
+    /// None are required. If the node restricts its clients, the administrator's are used.
+    Public,
+    /// Those of the agency's administrator. The request is sent only once, and may take [`ADMIN_TIMEOUT`].
+    Admin,
+}
+
+/// The operations that differ between this machine and a cluster.
+pub trait Backend: Send + Sync {
+    /// Returns whether the namespace is on this machine or on a cluster.
+    fn platform(&self) -> Platform;
+
+    /// Returns how long a node may take to respond.
+    fn patience(&self) -> Duration;
+
+    /// Returns the default peer-to-peer port of the first node.
+    fn first_port(&self) -> u16;
+
+    /// Lists the namespace's nodes and accounts without querying any node.
+    fn inventory(&self) -> anyhow::Result<Inventory>;
+
+    /// Reads the namespace, and queries all of its nodes and bridge agents concurrently.
+    fn observe(&self) -> Pending<'_, Observation>;
+
+    /// Checks the platform's own resources for `doctor`: files and processes, or pods and Kubernetes objects.
+    /// `found` holds the findings of the shared checks, so that they need not be repeated.
+    fn examine<'a>(
+        &'a self,
+        observation: &'a Observation,
+        scene: &'a NamespaceStatus,
+        found: &'a [Finding],
+    ) -> Pending<'a, Vec<Finding>>;
+
+    /// Reads a bounded part from the end of a node's log.
+    fn log<'a>(&'a self, node: &'a NodeName) -> Pending<'a, String>;
+
+    /// Posts a JSON-RPC request or batch to a node, at `/` or `/group/<id>`, and returns the whole response.
+    ///
+    /// Even [`Access::Public`] may use administrator credentials, so the method must never come from untrusted input.
+    fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value, access: Access) -> Pending<'a, Value>;
+
+    /// Runs the node's program with that node's configuration, and returns whether it succeeded and its standard output.
+    /// Its standard error is forwarded while it runs.
+    fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)>;
+
+    /// Reads the private governance key of one of the namespace's own agencies.
+    fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
+
+    /// Reads one entry of a Secret that a user has provided.
+    fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String>;
+
+    /// Reads the recorded genesis of a group.
+    fn genesis<'a>(&'a self, group: &'a GroupName) -> Pending<'a, Genesis>;
+
+    /// Reads `contracts/*.json` beside the manifests, or the ConfigMaps with the label `althing.dev/abi`, sorted by name.
+    fn abi_files(&self) -> Pending<'_, Vec<AbiFile>>;
+
+    /// Reads the manifests, in YAML, of the bundle that peers have relayed for an agency. They have not been verified.
+    fn received<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, Option<String>>;
+
+    /// Reads the applied objects with their statuses. A new namespace has none.
+    fn applied(&self) -> Pending<'_, NamespaceManifests>;
+
+    /// Applies the manifests in `folder`, which `objects` holds in parsed form.
+    /// With `until_blocks`, a platform without a running operator also waits for the groups' first blocks.
+    fn apply<'a>(
+        &'a self,
+        folder: &'a Path,
+        objects: &'a [Value],
+        until_blocks: bool,
+    ) -> LocalBoxFuture<'a, anyhow::Result<()>>;
+}

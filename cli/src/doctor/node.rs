@@ -1,0 +1,416 @@
+//! Checks of one node, from its status, its metrics and the end of its log.
+
+use althing_types::HaltCause;
+
+use super::{log, network, store};
+use crate::doctor::{Finding, Symptom};
+use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
+use crate::status::{DiskForecast, GroupState, MemberState, NamespaceStatus, NodeState, Platform};
+
+/// Ends an advice to give up a ledger: a node with backups would restore the same one.
+const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
+/// How far the median of all clocks in a group is ahead of the node's, milliseconds.
+const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
+/// A node raises an alarm when its clock is further off (spec/ledger.md 2).
+const CLOCK_SKEW_MAX_MS: f64 = 5_000.0;
+/// The time of a group's last block, seconds since 1970.
+const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
+/// Further than any leader may be ahead of the other sealers.
+const BLOCK_AHEAD_SECONDS: f64 = 60.0;
+
+/// The input of the checks of one node.
+pub(super) struct NodeEvidence<'a> {
+    pub scene: &'a NamespaceStatus,
+    pub node: &'a NodeState,
+    pub metrics: &'a [Sample],
+    /// The end of the node's log; empty if it cannot be read.
+    pub log: &'a str,
+}
+
+/// Runs every check of one node.
+pub(super) fn examine(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
+    let name = evidence.node.name.as_str();
+    let metrics = evidence.metrics;
+    let mut findings = Vec::from_iter(not_ready(evidence));
+    findings.extend(disk_runs_out(name, metrics));
+    findings.extend(network::refusals(name, metrics, evidence.log));
+    findings.extend(forks(name, metrics));
+    findings.extend(halted(evidence));
+    findings.extend(recovery_refused(evidence));
+    findings.extend(clock_skew(name, metrics));
+    findings.extend(reload_failed(name, metrics));
+    findings.extend(block_time_ahead(evidence, jiff::Timestamp::now()));
+    findings
+}
+
+/// Reports a node that responds but is not ready. A halted or forked group has a more specific finding instead.
+fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
+    let NodeEvidence {
+        scene, node, metrics, ..
+    } = evidence;
+    let mut alarms = named(metrics, HALTED).chain(named(metrics, FORK));
+    let why = match node.not_ready.as_deref()? {
+        _ if alarms.any(|sample| sample.value > 0.0) => return None,
+        "" => "its /readyz gives no reason".to_owned(),
+        reason => format!("its /readyz says: {reason}"),
+    };
+    let advice = if scene.groups.iter().any(|group| reaches_no_quorum(node, group)) {
+        "start the sealers that are not connected, or check the addresses and firewalls between them and this node"
+    } else {
+        "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise. \
+         If the reason stays the same, do as it says"
+    };
+    Some(Finding::problem(&node.name, Symptom::NotReady, why, advice))
+}
+
+/// Returns whether a node is not ready in a group, and is connected to fewer than a quorum of its sealers, counting itself.
+fn reaches_no_quorum(node: &NodeState, group: &GroupState) -> bool {
+    let is_waiting = |it: &MemberState| it.height.is_some() && it.message.is_some() && !it.is_outside();
+    let reached = node.peers.iter().flatten().chain(&node.node_id);
+    node.member(group.id).is_some_and(is_waiting)
+        && reached.filter(|id| group.sealers.contains(id)).count() < group.quorum
+}
+
+/// The forks that a node holds evidence of.
+fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
+    let found = named(metrics, FORK).filter(|sample| sample.value > 0.0).map(|sample| {
+        let group = sample.label("group");
+        let height = sample.value;
+        Finding::problem(
+            format!("{node}, group {group}"),
+            Symptom::Forked { height: height as u64 },
+            format!("two different blocks are certified at that height; data/group{group}/fork-{height}.json holds both certificates"),
+            "stop the clients, call the other agencies and follow docs/operations/fork.md\n\
+             until then remove no node and no data: the nodes of the other branch may be honest",
+        )
+    });
+    found.collect()
+}
+
+/// A last block from the future: after a clock that ran fast was set right.
+fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Finding> {
+    let found = named(evidence.metrics, BLOCK_TIME).filter_map(|sample| {
+        let ahead = sample.value - now.as_second() as f64;
+        (ahead > BLOCK_AHEAD_SECONDS).then(|| {
+            Finding::warning(
+                format!("{}, group {}", evidence.node.name, sample.label("group")),
+                Symptom::BlockTimeAhead { seconds: ahead as u64 },
+                "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
+                "set the clocks. Blocks go on. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
+            )
+        })
+    });
+    found.collect()
+}
+
+fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
+    let apply = evidence.scene.place.apply_command();
+    let halted = named(evidence.metrics, HALTED).filter(|sample| sample.value > 0.0);
+    // The finding about its store says more.
+    let has_fault = |group: &str| {
+        let mut members = evidence.node.groups.iter();
+        members.any(|it| it.group.to_string() == group && it.store.as_ref().is_some_and(store::is_fault))
+    };
+    let found = halted.filter(|sample| !has_fault(sample.label("group"))).map(|sample| {
+        let group = sample.label("group");
+        let why = last_alarm(evidence, "group_halted", group);
+        let node = evidence.node;
+        let restart = match (evidence.scene.place, node.pid) {
+            (Platform::Cluster, _) => format!("run kubectl -n {} delete pod {}-0", node.namespace, node.name),
+            (Platform::Machine, Some(pid)) => format!("stop the node (kill {pid}) and run althing up"),
+            (Platform::Machine, None) => "run althing up".to_owned(),
+        };
+        let advice = match log::field(&why, "cause").and_then(|cause| cause.parse().ok()) {
+            Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
+            Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
+            Some(HaltCause::ProtocolVersion) => format!("install the release that the group's sealers run, and run {apply}; the data are sound, leave them where they are"),
+            Some(HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
+            Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/operations/checkpoints.md)"),
+            Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
+            Some(HaltCause::KeyUnavailable) => format!("correct the Secret of spec.encryption and run {apply}, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are"),
+            Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
+            Some(HaltCause::StoreRefused) => store::refused(evidence.scene.place),
+            Some(HaltCause::Fenced) => store::fenced(evidence.scene.place, node, group),
+            _ if evidence.scene.place == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups go on. If the data are damaged, see docs/operations/lost.md"),
+            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
+        };
+        Finding::problem(format!("{}, group {group}", evidence.node.name), Symptom::Halted, why, advice)
+    });
+    found.collect()
+}
+
+/// The last line of the node's log with an alarm of a group.
+fn last_alarm(evidence: &NodeEvidence<'_>, alarm: &str, group: &str) -> String {
+    let fields = [("alarm", alarm), ("group", group)];
+    match log::last_lines_with(evidence.log, &fields, 1) {
+        none if none.is_empty() => "see its log".to_owned(),
+        line => line,
+    }
+}
+
+/// A recovery that changes nothing on this node.
+fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
+    let program = evidence.scene.place.program();
+    let refused = named(evidence.metrics, RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);
+    let found = refused.map(|sample| {
+        let group = sample.label("group");
+        let why = last_alarm(evidence, "recovery_refused", group);
+        Finding::problem(
+            format!("{}, group {group}", evidence.node.name),
+            Symptom::RecoveryRefused,
+            why,
+            format!(
+                "ask the other agencies which recovery the group went on by, if any: {program} recover GROUP --recorded prints it there. Put that \
+                 document into spec.recovery of the Group, and remove any other, from conf/group.{group}.recovery too. Where this node has \
+                 gone on without it, stop the node and move data/group{group} away: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
+                 gone on, check the document with {program} recover GROUP --document FILE"
+            ),
+        )
+    });
+    found.collect()
+}
+
+/// Reports the largest clock offset over all groups of the node.
+fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    let offsets = named(metrics, CLOCK_OFFSET);
+    let worst = offsets.max_by(|one, other| one.value.abs().total_cmp(&other.value.abs()))?;
+    if worst.value.abs() <= CLOCK_SKEW_MAX_MS {
+        return None;
+    }
+    let (direction, cost) = if worst.value > 0.0 {
+        (
+            "behind",
+            "with more than 15 s it rejects their blocks as being from the future",
+        )
+    } else {
+        (
+            "ahead of",
+            "with more than 15 s they refuse the blocks that it proposes",
+        )
+    };
+    Some(Finding::problem(
+        node,
+        Symptom::ClockSkew,
+        format!(
+            "it is {:.0} s {direction} the median of the clocks in group {}; {cost}",
+            worst.value.abs() / 1_000.0,
+            worst.label("group")
+        ),
+        "set the clock of its machine, and look at the machine's time service; the node needs no restart",
+    ))
+}
+
+fn disk_runs_out(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    let disk = DiskForecast::of(metrics).filter(DiskForecast::runs_out)?;
+    Some(Finding::warning(
+        node,
+        Symptom::DiskRunsOut,
+        format!("at the present rate it lasts {disk}"),
+        "enlarge the disk, on a cluster by spec.storage.size of the Node, or set spec.storage.retention (docs/operations/pruning.md)",
+    ))
+}
+
+fn reload_failed(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    named(metrics, "althing_reload_failed").any(|sample| sample.value > 0.0).then(|| {
+        Finding::problem(
+            node,
+            Symptom::ReloadFailed,
+            "it goes on with earlier certificates, lists or peers",
+            "correct the file that its log names with the alarm reload_failed; a new key and its certificate may reach a pod two minutes apart",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::sample;
+    use crate::testing::status::{id, node, scene};
+
+    /// A running node with the given log and metrics.
+    struct NodeFixture {
+        scene: NamespaceStatus,
+        metrics: Vec<Sample>,
+        log: String,
+    }
+
+    impl NodeFixture {
+        fn new(log: &str, metrics: &[&str]) -> Self {
+            Self {
+                scene: scene(vec![node("node-0", Some(7), &["node-0", "node-1"])]),
+                metrics: metrics.iter().filter_map(|line| sample(line)).collect(),
+                log: log.to_owned(),
+            }
+        }
+
+        fn evidence(&self) -> NodeEvidence<'_> {
+            NodeEvidence {
+                scene: &self.scene,
+                node: &self.scene.nodes[0],
+                metrics: &self.metrics,
+                log: &self.log,
+            }
+        }
+    }
+
+    fn findings(metrics: &str, log: &str) -> Vec<Finding> {
+        examine(&NodeFixture::new(log, &Vec::from_iter(metrics.lines())).evidence())
+    }
+
+    #[test]
+    fn advice_for_an_unready_node_follows_its_connections_and_not_its_words() {
+        let mut case = NodeFixture::new("", &[]);
+        let reason = "it is at block 8 of 1184 (docs/operations/pruning.md)";
+        case.scene.nodes[0].not_ready = Some(reason.to_owned());
+        case.scene.nodes[0].groups[0].message = Some(reason.to_owned());
+        assert!(
+            not_ready(&case.evidence())
+                .unwrap()
+                .advice
+                .starts_with("start the sealers")
+        );
+
+        case.scene.nodes[0].peers = Some([id("node-1")].into());
+        let finding = not_ready(&case.evidence()).unwrap();
+        assert!(
+            finding.why.ends_with(reason) && finding.advice.contains("must rise"),
+            "{finding}"
+        );
+    }
+
+    fn halted_by(cause: HaltCause, message: &str) -> Finding {
+        let log = format!(
+            "2026 ERROR group 1 has halted on this node: {message} group=1 alarm=\"group_halted\" cause={:?}\n",
+            cause.name()
+        );
+        let case = NodeFixture::new(
+            &log,
+            &[
+                "althing_group_halted{group=\"1\"} 1",
+                "althing_group_halted{group=\"2\"} 0",
+            ],
+        );
+        let findings = halted(&case.evidence());
+        assert_eq!(findings.len(), 1);
+        findings.into_iter().next().unwrap()
+    }
+
+    #[test]
+    fn contradicted_checkpoint_needs_a_restart_and_may_need_an_empty_ledger() {
+        let advice = halted_by(HaltCause::Checkpoint, "").advice;
+        assert!(advice.contains("empty database") && advice.contains("kill 4711") && !advice.contains("sound"));
+    }
+
+    #[test]
+    fn block_time_is_reported_when_it_is_ahead_of_the_clock() {
+        let case = NodeFixture::new("", &["althing_block_timestamp_seconds{group=\"1\"} 29800"]);
+        let at = |second| block_time_ahead(&case.evidence(), jiff::Timestamp::from_second(second).unwrap());
+        assert_eq!(at(29_790), []);
+        assert!(at(1_000)[0].what.contains("28800 s ahead"));
+    }
+
+    #[test]
+    fn advice_keeps_data_on_full_disk_and_moves_damaged_data() {
+        let full = halted_by(
+            HaltCause::DiskFull,
+            "append to the vote log: No space left on device (os error 28)",
+        );
+        assert!(full.why.contains("No space left"));
+        assert!(full.advice.contains("leave them where they are") && full.advice.contains("kill 4711"));
+        let reworded = halted_by(HaltCause::DiskFull, "any text");
+        assert_eq!(reworded.advice, full.advice);
+        let older = halted_by(HaltCause::Format, "the ledger has format 2");
+        assert!(older.advice.contains("leave them where they are"), "{older}");
+        let damaged = halted_by(HaltCause::Storage, "the data is corrupt: checksum mismatch");
+        assert!(damaged.advice.contains("move it away"), "{damaged}");
+        assert!(halted_by(HaltCause::Divergence, "").advice.contains("backups aside"));
+        let plain = halted_by(HaltCause::Configuration, "it is not encrypted, and the node is");
+        assert!(!plain.advice.contains("leave them"), "{plain}");
+    }
+
+    #[test]
+    fn a_recovery_that_is_not_followed_is_told_with_its_reason() {
+        let log = "2026 ERROR group 1 does not follow the recovery in group.1.recovery: seats of weight 1 signed it, 2 are needed; \
+                   the group continues unchanged alarm=\"recovery_refused\" group=1\n";
+        let case = NodeFixture::new(
+            log,
+            &[
+                "althing_recovery_refused{group=\"1\"} 1",
+                "althing_recovery_refused{group=\"2\"} 0",
+            ],
+        );
+        let findings = recovery_refused(&case.evidence());
+        assert_eq!(findings.len(), 1);
+        assert!(findings[0].why.contains("2 are needed"), "{}", findings[0]);
+        assert!(findings[0].advice.contains("data/group1"), "{}", findings[0]);
+    }
+
+    #[test]
+    fn clock_skew_is_reported_once_with_its_effect() {
+        let cause = |of_1: &str, of_2: &str| {
+            let samples = [
+                format!("althing_clock_offset_milliseconds{{group=\"1\"}} {of_1}"),
+                format!("althing_clock_offset_milliseconds{{group=\"2\"}} {of_2}"),
+            ];
+            let case = NodeFixture::new("", &[&samples[0], &samples[1]]);
+            clock_skew("node-0", &case.metrics).map(|finding| finding.why)
+        };
+        let behind = cause("299800", "300100").unwrap();
+        assert!(
+            behind.contains("300 s behind") && behind.contains("group 2"),
+            "{behind}"
+        );
+        let ahead = cause("-300000", "4").unwrap();
+        assert!(ahead.contains("300 s ahead of") && ahead.contains("refuse"), "{ahead}");
+        assert_eq!(cause("5000", "-5000"), None);
+        assert!(cause("5001", "0").is_some());
+    }
+
+    #[test]
+    fn refusals_name_the_peer_in_both_directions() {
+        let metrics =
+            "althing_network_refused_total{reason=\"expired\"} 3\nalthing_network_dials_total{result=\"refused\"} 1";
+        let log =
+            "event=peer_refused reason=expired 192.0.2.1 expired\u{9b}\nevent=refused_by_peer 192.0.2.2 expired\n";
+        let [here, there] = findings(metrics, log).try_into().unwrap();
+        assert!(here.why.ends_with("192.0.2.1 expired "), "{here:?}");
+        assert!(there.why.contains("192.0.2.2"), "{there:?}");
+    }
+
+    #[test]
+    fn no_peer_is_to_be_voted_out_during_a_fork() {
+        let told = |height: u64| {
+            let metrics = format!(
+                "althing_network_refused_total{{reason=\"penalty\"}} 3\nalthing_fork_height{{group=\"1\"}} {height}"
+            );
+            findings(&metrics, "")
+                .iter()
+                .map(ToString::to_string)
+                .collect::<String>()
+        };
+        assert!(told(0).contains("vote") && !told(0).contains("fork"));
+        assert!(!told(6).contains("vote") && told(6).contains("data/group1/fork-6.json"));
+    }
+
+    #[test]
+    fn failed_reload_is_reported_while_it_lasts() {
+        assert_eq!(findings("althing_reload_failed 0", ""), []);
+        assert_eq!(findings("althing_reload_failed 1", "").len(), 1);
+    }
+
+    #[test]
+    fn a_refused_peer_is_explained_with_the_line_that_names_it() {
+        let log = "2026 WARN peer refused peer=\"8da0ab3c\" reason=expired detail=\"it ended\" event=\"peer_refused\"\n2026 INFO other\n";
+        let metrics = [
+            "althing_network_refused_total{reason=\"expired\"} 3",
+            "althing_network_refused_total{reason=\"limit\"} 0",
+        ];
+        let case = NodeFixture::new(log, &metrics);
+        let [finding] = &examine(&case.evidence())[..] else {
+            panic!("one reason was counted");
+        };
+        assert_eq!(finding.what, "refused peers 3 times since its start (expired)");
+        assert!(finding.why.starts_with("a certificate of the peer has expired") && finding.why.contains("8da0ab3c"));
+        assert!(finding.advice.contains("renew it"));
+    }
+}

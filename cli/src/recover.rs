@@ -1,0 +1,547 @@
+//! `recover`: creates, signs, merges and checks the recovery document of a group that has permanently lost its quorum.
+//! The command only prints the document and installs nothing.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use althing_governance::Governance;
+use althing_operator::genesis::GenesisDocument;
+use althing_operator::governance::{ChainView, rpc};
+use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::recovery;
+use althing_types::genesis::Cryptography;
+use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
+use althing_types::{Address, B256, FaultModel, NodeId, Recovery, SealerSet};
+use anyhow::{Context, bail, ensure};
+use clap::Args;
+use serde::Serialize;
+
+use crate::backend::{Access, Backend, RunningNode};
+use crate::status::{GroupState, MemberState, NamespaceIndex, NamespaceStatus};
+use crate::terminal::output::{self, Format};
+
+/// Bytes a file with a document may have: its text is at most so much longer than its bytes.
+const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
+
+/// The options of the command.
+#[derive(Debug, Args)]
+pub struct RecoverArgs {
+    /// The Group that lost its quorum
+    group: String,
+    /// The sealers after the recovery: a comma-separated list of Node names or nodeIDs
+    #[arg(
+        long,
+        value_name = "NODES",
+        value_delimiter = ',',
+        required_unless_present_any = ["documents", "recorded"]
+    )]
+    sealers: Vec<String>,
+    /// An existing recovery document to check, and to sign with --as; if given several times, the signatures are merged
+    #[arg(long = "document", value_name = "FILE", conflicts_with_all = ["sealers", "replaces"])]
+    documents: Vec<PathBuf>,
+    /// Sign as this agency of yours; may be given several times
+    #[arg(long = "as", value_name = "AGENCY")]
+    agencies: Vec<String>,
+    /// The digest of an earlier, failed recovery from the same block
+    #[arg(long, value_name = "DIGEST")]
+    replaces: Option<B256>,
+    /// Let your named sealers vote although they have lost their votes, as after a restore from backups
+    #[arg(long, conflicts_with_all = ["documents", "recorded"])]
+    restored: bool,
+    /// The same for a sealer of another agency, by the ticket that its `status -o json` shows; may be given several times
+    #[arg(long = "ticket", value_name = "TICKET", conflicts_with_all = ["documents", "recorded"])]
+    tickets: Vec<B256>,
+    /// Print the newest document that the group's chain has recorded, which new nodes need
+    #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
+    recorded: bool,
+    /// Continue even if the group seems healthy, a member does not respond, backups have later blocks, or the named sealers seem unable to vote
+    #[arg(long)]
+    force: bool,
+}
+
+/// An own node, the state that it reports, and the hash of its newest block.
+type Survivor = (NodeName, ChainView, B256);
+
+/// Returns the running member of a group that has the most blocks, or `None` if there is none.
+///
+/// Unless `is_forced`, a running member that does not report its state is an error. It may have acknowledged later blocks, which
+/// the recovery would abandon.
+async fn newest_survivor(
+    backend: &dyn Backend,
+    group: &GroupName,
+    is_forced: bool,
+) -> anyhow::Result<Option<Survivor>> {
+    let mut survivors = vec![];
+    for RunningNode { name, groups, .. } in backend.inventory()?.running {
+        let Some((id, _)) = groups.iter().find(|(_, it)| it == group) else {
+            continue;
+        };
+        let answer = backend
+            .post(&name, &format!("/group/{id}"), &rpc::state_request(), Access::Public)
+            .await;
+        match answer.and_then(|it| Ok((rpc::parse_state(&it)?, rpc::parse_hash(&it)?))) {
+            Ok((state, hash)) => survivors.push((name, state, hash)),
+            Err(_) if is_forced => {}
+            Err(error) => {
+                bail!("Node {name} runs and may have the newest block; --force goes on without it: {error:#}")
+            }
+        }
+    }
+    Ok(survivors
+        .into_iter()
+        .min_by_key(|(_, state, _)| Reverse(state.now.height)))
+}
+
+/// The group as it is known here.
+struct RecoveryContext {
+    index: NamespaceIndex,
+    group: GroupName,
+    genesis: GenesisDocument,
+    survivor: Survivor,
+}
+
+/// Creates, signs or checks a recovery, and prints it with the weight of the missing signatures.
+pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -> anyhow::Result<bool> {
+    let context = RecoveryContext::fetch(backend, options).await?;
+    if options.recorded {
+        let document = render_recovery(&context.recorded(backend).await?);
+        match format {
+            Format::Json => output::json(&serde_json::json!({"document": document}))?,
+            Format::Table => output::text(&document)?,
+        }
+        return Ok(true);
+    }
+    let mut document = if options.documents.is_empty() {
+        let mut document = context.create(options)?;
+        if options.restored {
+            let scene = NamespaceStatus::of(&backend.observe().await?);
+            let own = own_tickets(&scene, &document, options.force)?;
+            if let Some(first) = first_block(&scene, &document) {
+                output::line_to_stderr(&format!(
+                    "the nodes here have the group only from block {first} on: older transactions and receipts are lost unless another member has them"
+                ));
+            }
+            document.tickets.extend(own);
+        }
+        document.tickets.sort_unstable();
+        document.tickets.dedup();
+        document
+    } else {
+        merge(&options.documents, context.genesis.genesis.cryptography)?
+    };
+    context.check(&document)?;
+    // Checking an existing document without signing it is always allowed.
+    if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
+        check_preconditions(backend, &document, context.survivor.1.governance.fault_model()).await?;
+    }
+    for agency in &options.agencies {
+        context.sign(backend, agency, &mut document).await?;
+    }
+    let (_, view, _) = &context.survivor;
+    let cryptography = context.genesis.genesis.cryptography;
+    RecoveryReport::of(&document, &view.governance, cryptography)?.show(format)?;
+    if !document.tickets.is_empty() {
+        let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
+        output::line_to_stderr(&format!(
+            "lost: every transaction of the group that was acknowledged after {time}, which is the time of block {}. Their hashes have no \
+             receipt here, and their senders may send them again",
+            document.height
+        ));
+    }
+    Ok(true)
+}
+
+/// The first block that the own nodes have of a group, if all of them lack older ones.
+fn first_block(scene: &NamespaceStatus, document: &Recovery) -> Option<u64> {
+    let running = scene
+        .hosts(document.group)
+        .filter(|(_, member)| member.height.is_some());
+    let firsts = running.map(|(_, member)| member.past.as_ref().map_or(0, |past| past.oldest.receipt));
+    firsts.min().filter(|first| *first > 1)
+}
+
+/// The tickets of the named own sealers that abstain. A node that is still being restored may have the newest block.
+fn own_tickets(scene: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
+    let mut tickets = Vec::new();
+    for (node, member) in scene.hosts(document.group) {
+        ensure!(
+            is_forced || member.height.is_some(),
+            "Node {} does not run group {} yet, and may bring later blocks; wait for it, or add --force",
+            node.name,
+            document.group
+        );
+        let is_named = node.node_id.is_some_and(|it| document.sealers.contains(&it));
+        tickets.extend(member.ticket.filter(|_| is_named));
+    }
+    Ok(tickets)
+}
+
+/// Refuses a recovery of a healthy group, one that gives up saved blocks, and one whose sealers cannot make a block.
+async fn check_preconditions(
+    backend: &dyn Backend,
+    document: &Recovery,
+    fault_model: FaultModel,
+) -> anyhow::Result<()> {
+    let id = document.group;
+    let scene = NamespaceStatus::of(&backend.observe().await?);
+    let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stands_still;
+    ensure!(
+        !scene.group(id).is_some_and(has_quorum),
+        "group {id} needs no recovery: a quorum of its sealers lives. Change its sealers by vote (docs/operations/changes.md); \
+         if it stands still all the same, add --force"
+    );
+    for (node, member) in scene.hosts(id) {
+        ensure!(
+            !(member.history.as_ref().is_some_and(|it| it.unconfirmed) && member.height == Some(document.height)),
+            "the sealers have changed between block {} of Node {} and its checkpoint, so former sealers could have forged that ledger. Confirm \
+             the hash {} with the other agencies, and then add --force",
+            document.height,
+            node.name,
+            document.block
+        );
+        let saved = member.backup.as_ref().and_then(|backup| backup.missing_height);
+        if let Some(saved) = saved.filter(|saved| *saved > document.height) {
+            bail!(
+                "the backups of Node {} reach block {saved}, and this recovery would give up all after block {}. Give the node an empty \
+                 disk again, so that it restores them (docs/operations/ledger-backups.md); to give them up, add --force",
+                node.name,
+                document.height
+            );
+        }
+    }
+    let named = &document.sealers;
+    let quorum = fault_model.quorum(named.len());
+    let will_vote =
+        |it: &MemberState| it.can_vote() || it.ticket.is_some_and(|ticket| document.tickets.contains(&ticket));
+    let non_voters = scene
+        .own_nodes()
+        .filter(|node| node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote));
+    let non_voters: Vec<&str> = non_voters.map(|node| node.name.as_str()).collect();
+    ensure!(
+        named.len().saturating_sub(non_voters.len()) >= quorum,
+        "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} doctor says why). A node that has lost its votes \
+         abstains after a recovery too, unless the document has its ticket: create it with --restored, and --ticket for the nodes of others. \
+         If it will vote by then, add --force",
+        quorum,
+        named.len(),
+        non_voters.join(", "),
+        scene.place.program()
+    );
+    Ok(())
+}
+
+impl RecoveryContext {
+    async fn fetch(backend: &dyn Backend, options: &RecoverArgs) -> anyhow::Result<Self> {
+        let group = GroupName::new(options.group.clone())?;
+        let index = backend.inventory()?.index;
+        let survivor = newest_survivor(backend, &group, options.force).await?;
+        let survivor = survivor.with_context(|| {
+            format!(
+                "no running node of {} answers for group {group}; {}",
+                index.namespace, index.remedy
+            )
+        })?;
+        let genesis = GenesisDocument::of(backend.genesis(&group).await?).ok();
+        let genesis = genesis.with_context(|| format!("the recorded genesis of group {group} is not valid"))?;
+        Ok(Self {
+            index,
+            group,
+            genesis,
+            survivor,
+        })
+    }
+
+    /// The newest document in the chain, from the first transaction of its block.
+    async fn recorded(&self, backend: &dyn Backend) -> anyhow::Result<Recovery> {
+        let (node, view, _) = &self.survivor;
+        let newest = view.governance.recoveries().last().with_context(|| {
+            format!(
+                "the {} blocks of group {} on Node {node} record no recovery; ask an agency whose nodes have more",
+                view.now.height, self.group
+            )
+        })?;
+        let request = rpc::recovery_request(newest.height);
+        let answer = backend
+            .post(
+                node,
+                &format!("/group/{}", self.genesis.genesis.group_id),
+                &request,
+                Access::Public,
+            )
+            .await?;
+        rpc::parse_recovery(&answer).with_context(|| format!("read block {} of Node {node}", newest.height))
+    }
+
+    /// A document about the newest block that survived here.
+    fn create(&self, options: &RecoverArgs) -> anyhow::Result<Recovery> {
+        let named: Vec<NodeId> = options
+            .sealers
+            .iter()
+            .map(|text| self.node(text))
+            .collect::<anyhow::Result<_>>()?;
+        let sealers = SealerSet::new(named.clone());
+        ensure!(sealers.len() == named.len(), "--sealers names a node twice");
+        let (_, view, block) = &self.survivor;
+        Ok(Recovery {
+            genesis: self.genesis.hash,
+            group: self.genesis.genesis.group_id,
+            height: view.now.height,
+            block: *block,
+            replaces: options.replaces,
+            earlier: view.governance.recoveries().to_vec(),
+            tickets: options.tickets.clone(),
+            sealers,
+            signatures: vec![],
+        })
+    }
+
+    fn node(&self, text: &str) -> anyhow::Result<NodeId> {
+        let own = NodeName::new(text).ok().and_then(|name| self.index.nodes.get(&name));
+        match (own, text.parse()) {
+            (Some(id), _) => Ok(*id),
+            (None, Ok(id)) => Ok(id),
+            (None, Err(_)) => {
+                let index: Vec<_> = self.index.nodes.keys().map(NodeName::as_str).collect();
+                bail!(
+                    "--sealers {text}: no Node of {} and no nodeID of 128 hex digits; the Nodes here are {}",
+                    self.index.namespace,
+                    index.join(", ")
+                )
+            }
+        }
+    }
+
+    /// Everything but the signatures' weight, against the newest block here.
+    fn check(&self, document: &Recovery) -> anyhow::Result<()> {
+        let (node, view, block) = &self.survivor;
+        let all_seats: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
+        let newest = (view.now.height, *block);
+        let checked = view.governance.check_recovery(document, newest, &all_seats);
+        checked.with_context(|| {
+            format!(
+                "Node {node}, which has the most blocks here, cannot follow this document for group {}",
+                self.group
+            )
+        })
+    }
+
+    async fn sign(&self, backend: &dyn Backend, name: &str, document: &mut Recovery) -> anyhow::Result<()> {
+        let agencies = &self.index.own;
+        let agency = agencies
+            .iter()
+            .find(|agency| agency.as_str() == name)
+            .with_context(|| {
+                let index: Vec<_> = agencies.iter().map(AgencyName::as_str).collect();
+                format!(
+                    "--as {name}: no governance key of it is in {}; there are {}",
+                    self.index.namespace,
+                    index.join(", ")
+                )
+            })?;
+        let key = backend.governance_key(agency).await?;
+        let seats = self.survivor.1.governance.seats();
+        let is_seat = key
+            .public()
+            .account()
+            .is_some_and(|account| seats.contains_key(&account));
+        ensure!(is_seat, "--as {name}: it has no seat in group {}", self.group);
+        recovery::sign(&key, document).with_context(|| format!("sign as {name}"))
+    }
+}
+
+/// A document and the committee weight that has signed it.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct RecoveryReport {
+    digest: B256,
+    group: u32,
+    height: u64,
+    block: B256,
+    sealers: Vec<NodeId>,
+    /// How many of them must agree on a block.
+    quorum: usize,
+    /// The weight of the seats that signed.
+    signed: u64,
+    /// The weight it takes.
+    needed: u64,
+    /// The text, as it goes into `spec.recovery` and into `group.N.recovery`.
+    document: String,
+}
+
+impl RecoveryReport {
+    fn of(document: &Recovery, governance: &Governance, cryptography: Cryptography) -> anyhow::Result<Self> {
+        Ok(Self {
+            digest: recovery::digest(document, cryptography),
+            group: document.group.into(),
+            height: document.height,
+            block: document.block,
+            sealers: document.sealers.as_slice().to_vec(),
+            quorum: governance.fault_model().quorum(document.sealers.len()),
+            signed: governance.weight_of(&recovery::signers(document, cryptography)?),
+            needed: governance.required_weight(),
+            document: render_recovery(document),
+        })
+    }
+
+    /// Describes the document and the signatures that it still needs.
+    fn summary(&self) -> String {
+        let lacks = match self.needed.saturating_sub(self.signed) {
+            0 => "enough: it counts as soon as the nodes have it, in spec.recovery of the Group of every agency"
+                .to_owned(),
+            missing => {
+                format!("weight {missing} is missing: let another agency sign it with --document FILE --as AGENCY")
+            }
+        };
+        let Self {
+            digest,
+            group,
+            height,
+            sealers,
+            quorum,
+            signed,
+            needed,
+            ..
+        } = self;
+        format!(
+            "recovery {digest}: group {group} goes on from block {height} with {} sealers, of which {quorum} must agree on a block; signed with weight {signed} of {needed} needed, {lacks}",
+            sealers.len()
+        )
+    }
+
+    /// The text goes to standard output and the sentence beside it, so that a redirection makes the file; for scripts both are one
+    /// document.
+    fn show(&self, format: Format) -> anyhow::Result<()> {
+        match format {
+            Format::Json => output::json(self),
+            Format::Table => {
+                output::text(&self.document)?;
+                output::line_to_stderr(&self.summary());
+                Ok(())
+            }
+        }
+    }
+}
+
+/// One document with the signatures of all of them.
+fn merge(files: &[PathBuf], cryptography: Cryptography) -> anyhow::Result<Recovery> {
+    let digest = |recovery: &Recovery| recovery::digest(recovery, cryptography);
+    let mut merged: Option<Recovery> = None;
+    for file in files {
+        let found = read(file)?;
+        match &mut merged {
+            None => merged = Some(found),
+            Some(merged) => {
+                ensure!(
+                    digest(merged) == digest(&found),
+                    "{}: it is recovery {}, the first file is {}; only signatures of the same document can be merged",
+                    file.display(),
+                    digest(&found),
+                    digest(merged)
+                );
+                merged.add_signatures(found.signatures);
+            }
+        }
+    }
+    merged.context("no document was given")
+}
+
+fn read(file: &Path) -> anyhow::Result<Recovery> {
+    let name = file.display().to_string();
+    let length = fs::metadata(file).with_context(|| format!("read {name}"))?.len();
+    ensure!(
+        length <= FILE_BYTES_MAX,
+        "{name} has {length} bytes; at most {FILE_BYTES_MAX} are accepted"
+    );
+    let text = fs::read_to_string(file).with_context(|| format!("read {name}"))?;
+    Ok(parse_recovery(&name, &text)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::genesis::{Committee, Genesis, Seat};
+    use althing_types::{GroupId, SealerSet};
+
+    use super::*;
+
+    fn report() -> RecoveryReport {
+        let group = GroupId::try_from(1).unwrap();
+        let sealers = SealerSet::new((1..=4).map(|number| NodeId::new([number; 64])).collect());
+        let plain = Genesis::with_defaults(20_260, group, sealers).unwrap();
+        let seat = |number| Seat {
+            account: Address::repeat_byte(number),
+            weight: 2,
+        };
+        let genesis = Genesis {
+            committee: Committee {
+                seats: vec![seat(1), seat(2)],
+                threshold: 50,
+            },
+            ..plain
+        };
+        let document = Recovery {
+            genesis: B256::repeat_byte(9),
+            group,
+            height: 7,
+            block: B256::repeat_byte(8),
+            replaces: None,
+            tickets: vec![],
+            earlier: vec![],
+            sealers: SealerSet::new(vec![NodeId::new([1; 64]), NodeId::new([2; 64])]),
+            signatures: vec![],
+        };
+        let governance = Governance::new(&genesis, B256::repeat_byte(9));
+        RecoveryReport::of(&document, &governance, genesis.cryptography).unwrap()
+    }
+
+    #[test]
+    fn recovery_json_has_the_document_and_its_weight() {
+        let report = report();
+        let shown = serde_json::to_value(&report).unwrap();
+        let text = shown["document"].as_str().unwrap();
+        let read = parse_recovery("document", text).unwrap();
+        assert_eq!(
+            shown["digest"],
+            recovery::digest(&read, Cryptography::Standard).to_string()
+        );
+        assert_eq!(
+            (&shown["group"], &shown["height"], &shown["quorum"]),
+            (&1.into(), &7.into(), &2.into())
+        );
+        assert_eq!((&shown["signed"], &shown["needed"]), (&0.into(), &3.into()));
+        assert_eq!(shown["sealers"][1], "02".repeat(64));
+    }
+
+    #[test]
+    fn a_recovery_that_too_few_signed_says_what_is_missing() {
+        let mut report = report();
+        let summary = report.summary();
+        assert!(
+            summary.contains("signed with weight 0 of 3 needed, weight 3 is missing"),
+            "{summary}"
+        );
+        report.signed = 4;
+        let summary = report.summary();
+        assert!(
+            summary.contains("signed with weight 4 of 3 needed, enough"),
+            "{summary}"
+        );
+    }
+
+    #[tokio::test]
+    async fn silent_running_member_prevents_a_recovery_unless_it_is_forced() {
+        let backend = crate::testing::backend::FakeBackend::default();
+        let group = GroupName::new("group-1").unwrap();
+        let refusal = newest_survivor(&backend, &group, false).await.unwrap_err().to_string();
+        assert!(
+            refusal.starts_with("Node node-0 runs and may have the newest block"),
+            "{refusal}"
+        );
+        assert_eq!(newest_survivor(&backend, &group, true).await.unwrap(), None);
+
+        // The silent nodes are not members of this group.
+        let other = GroupName::new("group-2").unwrap();
+        assert_eq!(newest_survivor(&backend, &other, false).await.unwrap(), None);
+    }
+}

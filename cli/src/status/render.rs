@@ -1,0 +1,564 @@
+//! Formats the statuses of namespaces as tables or as JSON, for `status` and `up`.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::PermissionStatus;
+use althing_operator::name::Namespace;
+use althing_operator::permissions::of_name;
+use althing_operator::status::ObjectRef;
+use althing_types::store::StoreState;
+use althing_types::text::printable;
+use serde::Serialize;
+
+use crate::status::{
+    BridgeState, Gap, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeHealth, NodeState, ObjectSummary,
+    Platform, Verdict, bridge_table, protocol_name,
+};
+use crate::terminal::paint::{Painter, Style};
+use crate::terminal::table::{Table, or_dash};
+use crate::terminal::wrap::{COLUMNS, wrap};
+
+/// The output of `-o json`.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Report<'a> {
+    nodes: Vec<&'a NodeState>,
+    groups: Vec<&'a GroupState>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    permissions: Vec<Permission<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    bridges: Vec<&'a BridgeState>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    external_nodes: Vec<&'a NodeState>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    objects: Vec<&'a ObjectSummary>,
+    /// The queries that failed, each with its reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unknown: Vec<String>,
+}
+
+/// A permission in force in a group.
+#[derive(Serialize)]
+struct Permission<'a> {
+    namespace: &'a Namespace,
+    group: String,
+    #[serde(flatten)]
+    status: &'a PermissionStatus,
+}
+
+/// Returns the nodes that run, or should run, in any of these namespaces.
+pub fn own_nodes(scenes: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
+    scenes.iter().flat_map(NamespaceStatus::own_nodes)
+}
+
+/// The groups that own nodes run or should.
+fn groups(scenes: &[NamespaceStatus]) -> impl Iterator<Item = (&NamespaceStatus, &GroupState)> {
+    let all = scenes
+        .iter()
+        .flat_map(|scene| scene.groups.iter().map(move |group| (scene, group)));
+    all.filter(|(scene, group)| scene.hosts(group.id).next().is_some())
+}
+
+fn permissions(scenes: &[NamespaceStatus]) -> impl Iterator<Item = Permission<'_>> {
+    // Without the chain's state the permissions are the recorded ones, which only an operator keeps up to date.
+    let read = groups(scenes).filter(|(scene, group)| group.chain.is_some() || scene.place == Platform::Cluster);
+    read.flat_map(|(_, group)| {
+        group.permissions.iter().map(|status| Permission {
+            namespace: &group.namespace,
+            group: group.label(),
+            status,
+        })
+    })
+}
+
+/// Formats the statuses as one JSON document.
+pub fn json(scenes: &[NamespaceStatus]) -> anyhow::Result<String> {
+    let report = Report {
+        nodes: own_nodes(scenes).collect(),
+        groups: groups(scenes).map(|(_, group)| group).collect(),
+        permissions: permissions(scenes).collect(),
+        external_nodes: external_nodes(scenes).collect(),
+        objects: scenes.iter().flat_map(|it| &it.objects).collect(),
+        unknown: failed_queries(scenes),
+        bridges: scenes.iter().flat_map(|scene| &scene.bridges).collect(),
+    };
+    Ok(serde_json::to_string_pretty(&report)? + "\n")
+}
+
+/// Formats the statuses as text. Unless `is_wide`, some columns are left out and long names are shortened.
+pub fn tables(scenes: &[NamespaceStatus], is_wide: bool, paint: Painter) -> String {
+    let width = if is_wide { usize::MAX } else { COLUMNS };
+    let nodes = node_table(scenes, is_wide).fitted(width, paint);
+    let all = [
+        nodes,
+        external_table(scenes).fitted(width, paint),
+        group_tables(scenes, width, paint),
+        bridges(scenes, width, paint),
+        store_table(scenes).fitted(width, paint),
+        space_lines(scenes, width, paint),
+        program_table(scenes, is_wide).fitted(width, paint),
+        permission_table(scenes).fitted(usize::MAX, paint),
+        object_table(scenes).fitted(width, paint),
+        problem_lines(scenes, width, paint),
+    ];
+    all.into_iter()
+        .filter(|it| !it.is_empty())
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+/// The bridges with their verdicts; empty without any.
+pub fn bridges(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+    let all = scenes.iter().flat_map(|scene| &scene.bridges);
+    let named = all.map(|it| (qualified(scenes, &it.namespace, it.name.as_str()), it));
+    bridge_table::text(named, width, paint)
+}
+
+/// Without `is_wide` it is empty unless an upgrade is under way, or has stopped.
+fn program_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
+    let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for node in own_nodes(scenes).filter(|node| node.state.is_running()) {
+        if let Some(program) = &node.image {
+            programs
+                .entry(program)
+                .or_default()
+                .push(qualified(scenes, &node.namespace, node.name.as_str()));
+        }
+    }
+    let mut table = Table::new(&["PROGRAM", "NODES"]);
+    if is_wide || programs.len() > 1 {
+        for (program, nodes) in programs {
+            table.row(vec![program.to_owned(), nodes.join(", ")]);
+        }
+    }
+    table
+}
+
+/// For each own node, how it joins, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
+fn space_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+    let notes = scenes.iter().flat_map(|scene| {
+        let named = move |(node, style, text): (&NodeState, Style, String)| {
+            (
+                style,
+                format!("{}: {text}", qualified(scenes, &node.namespace, node.name.as_str())),
+            )
+        };
+        unready_notes(scene).chain(space_notes(scene)).map(named)
+    });
+    let lines = notes.flat_map(|(style, text)| wrap(&text, width).into_iter().map(move |line| (style, line)));
+    lines
+        .map(|(style, line)| format!("{}\n", paint.paint(style, &line)))
+        .collect()
+}
+
+/// Returns each node's reasons for not being ready. They are the only sign of progress while a node joins from a snapshot.
+fn unready_notes(scene: &NamespaceStatus) -> impl Iterator<Item = (&NodeState, Style, String)> {
+    scene.own_nodes().flat_map(|node| {
+        let steps = node.groups.iter().filter_map(|it| it.message.as_ref());
+        steps.map(move |step| (node, Style::Waiting, printable(step)))
+    })
+}
+
+/// Says from which block a node has states, and which members have the older ones; `None` if the node has them all.
+fn states_note(scene: &NamespaceStatus, member: &crate::status::MemberState) -> Option<String> {
+    let first = member.states_from()?;
+    let others = match scene.nodes_with_all_states(member.group).as_slice() {
+        [] => "no connected member has all states".to_owned(),
+        names => format!("all states are on {}", names.join(", ")),
+    };
+    Some(format!(
+        "group {} has states from block {first}; {others}",
+        member.group
+    ))
+}
+
+/// The sentences of both programs' status about disks, backups, old blocks and old states.
+fn space_notes(scene: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
+    let mut notes = Vec::new();
+    for node in scene.own_nodes() {
+        if let Some(disk) = node.disk {
+            let style = if disk.runs_out() { Style::Waiting } else { Style::Plain };
+            notes.push((node, style, format!("the disk lasts {disk}")));
+        }
+        for (group, backup) in node
+            .groups
+            .iter()
+            .filter_map(|it| Some((it.group, it.backup.as_ref()?)))
+        {
+            let (style, text) = crate::backup::note(backup);
+            notes.push((node, style, format!("group {group} {text}")));
+        }
+        let states = node.groups.iter().filter_map(|member| states_note(scene, member));
+        notes.extend(states.map(|text| (node, Style::Plain, text)));
+        for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
+            if past.oldest.receipt > 1 {
+                let names: Vec<String> = past.kept_by.iter().map(|id| scene.node_label(id)).collect();
+                let first = past.oldest.receipt;
+                let others = if names.is_empty() {
+                    format!("no connected member has blocks 1 to {}", first - 1)
+                } else {
+                    format!("all blocks are on {}", names.join(", "))
+                };
+                notes.push((
+                    node,
+                    Style::Plain,
+                    format!("group {group} from block {first}; {others}"),
+                ));
+            }
+            if let Some(why) = &past.waits {
+                let why = printable(why);
+                notes.push((
+                    node,
+                    Style::Plain,
+                    format!("group {group} keeps more than its retention: {why}"),
+                ));
+            }
+        }
+    }
+    notes
+}
+
+/// Returns the nodes that are run elsewhere. A stopped node that is not an own one yet is only waiting for its first start.
+fn external_nodes(scenes: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
+    let nodes = scenes.iter().flat_map(|it| &it.nodes);
+    nodes.filter(|it| !it.is_own && it.state != NodeHealth::Stopped)
+}
+
+fn external_table(scenes: &[NamespaceStatus]) -> Table {
+    let mut table = Table::new(&["EXTERNAL NODE", "AGENCY", "STATE", "GROUP", "ROLE"]);
+    for node in external_nodes(scenes) {
+        for member in node
+            .groups
+            .iter()
+            .map(Some)
+            .chain(node.groups.is_empty().then_some(None))
+        {
+            table.row(vec![
+                qualified(scenes, &node.namespace, node.name.as_str()),
+                or_dash(node.agency.as_ref()),
+                node.state.as_str().to_owned(),
+                or_dash(member.map(|it| it.group)),
+                member.map_or("free", |it| it.role.into()).to_owned(),
+            ]);
+        }
+    }
+    table
+}
+
+/// Lists the Kubernetes objects, except for healthy Nodes, which the table of nodes covers.
+fn object_table(scenes: &[NamespaceStatus]) -> Table {
+    let mut table = Table::new(&["OBJECT", "STATE", "CERT UNTIL", "GENESIS"]);
+    let objects = scenes.iter().flat_map(|it| &it.objects);
+    for it in objects.filter(|it| !(matches!(it.object, ObjectRef::Node(_)) && it.state.is_ready())) {
+        let suffix = if it.external { " (external)" } else { "" };
+        let cells = vec![
+            qualified(scenes, &it.namespace, &format!("{}{suffix}", it.object)),
+            it.state.state.as_str().to_owned(),
+            or_dash(it.certificate_not_after.map(|moment| moment.strftime("%Y-%m-%d"))),
+            or_dash(
+                it.genesis_hash
+                    .map(|hash| alloy_primitives::hex::encode_prefixed(&hash[..6])),
+            ),
+        ];
+        table.painted_row(cells, 1, it.state.state.style());
+    }
+    table
+}
+
+/// Describes what could not be read. Nodes with the same cause share a line.
+fn failed_queries(scenes: &[NamespaceStatus]) -> Vec<String> {
+    let mut causes: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for node in own_nodes(scenes).filter(|it| it.state != NodeHealth::Suspended) {
+        if let Some(cause) = &node.silence {
+            let name = qualified(scenes, &node.namespace, node.name.as_str());
+            causes.entry(cause.message()).or_default().push(name);
+        }
+    }
+    let nodes = causes
+        .iter()
+        .map(|(cause, nodes)| format!("{}: {cause}", nodes.join(", ")));
+    let gaps = scenes.iter().flat_map(|it| &it.gaps);
+    nodes
+        .chain(gaps.filter(|it| matches!(it, Gap::Other(_))).map(Gap::to_string))
+        .collect()
+}
+
+/// Formats the messages of objects that are not ready, followed by the failed queries.
+fn problem_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+    let mut lines = String::new();
+    let mut push = |style, text: String| {
+        lines.extend(wrap(&text, width).iter().map(|line| paint.paint(style, line) + "\n"));
+    };
+    for it in scenes.iter().flat_map(|it| &it.objects) {
+        let name = qualified(scenes, &it.namespace, &it.object.to_string());
+        if let Some(message) = &it.state.message {
+            let reason = it.state.reason.as_deref().unwrap_or_else(|| it.state.state.as_str());
+            push(it.state.state.style(), format!("{name}: {reason}: {message}"));
+        }
+        if let Some(risk) = &it.at_risk {
+            push(Style::Waiting, format!("{name}: {risk}"));
+        }
+    }
+    for query in failed_queries(scenes) {
+        push(Style::Dim, format!("? {query}"));
+    }
+    for scene in scenes {
+        if scene.objects.iter().any(|it| !it.state.is_ready()) {
+            push(
+                Style::Dim,
+                format!("kubectl althing why -n {} explains the problems", scene.namespace),
+            );
+        }
+    }
+    lines
+}
+
+fn store_table(scenes: &[NamespaceStatus]) -> Table {
+    let mut table = Table::new(&["NODE", "GROUP", "STORE", "ENGINE", "ADDRESS"]);
+    for node in own_nodes(scenes) {
+        for (group, store) in node.groups.iter().filter_map(|it| Some((it.group, it.store.as_ref()?))) {
+            let (state, style) = match store.state {
+                StoreState::Ready => ("ready", Style::Good),
+                StoreState::MovedOut => ("moved out", Style::Good),
+                StoreState::Slow => ("slow", Style::Waiting),
+                StoreState::TakingOver => ("taking over", Style::Waiting),
+                StoreState::MovingIn => ("moving in", Style::Waiting),
+                StoreState::MovingOut => ("moving out", Style::Waiting),
+                StoreState::Unreachable => ("unreachable", Style::Bad),
+                StoreState::Refused => ("refused", Style::Bad),
+                StoreState::Fenced => ("fenced", Style::Bad),
+            };
+            let percent = store.percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
+            let name = qualified(scenes, &node.namespace, node.name.as_str());
+            let cells = vec![
+                name,
+                group.to_string(),
+                format!("{state}{percent}"),
+                store.engine.clone(),
+                store.address.clone(),
+            ];
+            table.painted_row(cells, 2, style);
+        }
+    }
+    table
+}
+
+fn permission_table(scenes: &[NamespaceStatus]) -> Table {
+    let mut table = Table::new(&["GROUP", "PERMISSION", "CHANGE", "ALLOWS"]);
+    for Permission { group, status, .. } in permissions(scenes) {
+        let permission = of_name(status.permission).to_string();
+        table.row(vec![group, permission, status.change.to_string(), allowed(status)]);
+    }
+    table
+}
+
+/// A permission's entries on one line.
+pub(crate) fn allowed(status: &PermissionStatus) -> String {
+    match status.allow.as_slice() {
+        [] => "nobody".to_owned(),
+        entries => entries.join(", "),
+    }
+}
+
+fn node_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
+    const HEADERS: [&str; 13] = [
+        "NODE",
+        "AGENCY",
+        "STATE",
+        "GROUP",
+        "ROLE",
+        "HEIGHT",
+        "LAG",
+        "PEERS",
+        "CERT UNTIL",
+        "VIEW",
+        "NODEID",
+        "RPC",
+        "P2P",
+    ];
+    const NARROW: &[&str] = HEADERS.split_at(9).0;
+    let headers = if is_wide { &HEADERS } else { NARROW };
+    let mut table = Table::new(headers);
+    for node in own_nodes(scenes) {
+        let members = node.groups.iter().map(Some);
+        for member in members.chain(node.groups.is_empty().then_some(None)) {
+            let (state, style) = node_state(node, member);
+            let mut cells = vec![
+                qualified(scenes, &node.namespace, node.name.as_str()),
+                or_dash(node.agency.as_ref()),
+                state.to_owned(),
+                or_dash(member.map(|it| it.group)),
+                member.map_or("free", |it| it.role.into()).to_owned(),
+                or_dash(member.and_then(|it| it.height)),
+                or_dash(member.and_then(|it| it.lag)),
+                or_dash(node.peers.as_ref().map(|peers| peers.len())),
+                or_dash(node.certificate_not_after.map(|moment| moment.strftime("%Y-%m-%d"))),
+                or_dash(member.and_then(|it| it.view)),
+                or_dash(node.node_id.map(|id| id.short())),
+                or_dash(node.listeners.rpc.as_ref()),
+                or_dash(node.listeners.p2p.as_ref()),
+            ];
+            cells.truncate(headers.len());
+            table.painted_row(cells, 2, style);
+        }
+    }
+    table
+}
+
+/// The gravest fact about a node in one of its groups.
+fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, Style) {
+    match (member.map(|member| member.health), node.state) {
+        (Some(health @ (MemberHealth::Forked | MemberHealth::Halted | MemberHealth::StandsStill)), _) => {
+            (health.into(), Style::Bad)
+        }
+        (Some(health @ (MemberHealth::Abstains | MemberHealth::NotRunning)), _) => (health.into(), Style::Waiting),
+        (Some(MemberHealth::NotMember), NodeHealth::Ready) => ("not serving", Style::Waiting),
+        // A ready pod does not prove that each of its groups is in sync.
+        (_, NodeHealth::Ready) if node.is_hidden() => ("?", Style::Waiting),
+        (Some(health @ MemberHealth::NotReady), NodeHealth::Ready) => (health.into(), Style::Waiting),
+        (_, state @ NodeHealth::Ready) => (state.as_str(), Style::Good),
+        (_, state @ NodeHealth::Stopped) => (state.as_str(), Style::Bad),
+        (_, state @ NodeHealth::Suspended) => (state.as_str(), Style::Dim),
+        (_, state) => (state.as_str(), Style::Waiting),
+    }
+}
+
+/// The groups with their verdicts, and their addresses for clients.
+pub fn group_tables(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+    let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
+    let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
+    let mut notes = String::new();
+    for (scene, group) in groups(scenes) {
+        let id = qualified(scenes, &group.namespace, &group.id.to_string());
+        let is_hidden = group.height.is_none() && scene.hosts(group.id).any(|(node, _)| node.is_hidden());
+        let live = if is_hidden {
+            "?".to_owned()
+        } else {
+            group.live.len().to_string()
+        };
+        let cells = vec![
+            id.clone(),
+            or_dash(group.name.as_ref()),
+            or_dash(group.protocol.map(protocol_name)),
+            or_dash(group.leader.map(|leader| scene.node_label(&leader))),
+            format!("{live} of {}", group.sealers.len()),
+            or_dash(group.height),
+            group.verdict.as_str().to_owned(),
+        ];
+        table.painted_row(cells, 6, verdict_style(group.verdict));
+        if let Some(raised) = group.raised {
+            notes += &format!("group {id}: {raised}\n");
+        }
+        let archives = scene.archive_nodes(group.id);
+        if !archives.is_empty() {
+            notes += &format!("group {id}: archive nodes: {}\n", archives.join(", "));
+        }
+        if let Some(endpoint) = &group.endpoint {
+            endpoints.row(vec![id, endpoint.clone()]);
+        }
+    }
+    let all = [table.fitted(width, paint), notes, endpoints.fitted(usize::MAX, paint)];
+    all.into_iter()
+        .filter(|it| !it.is_empty())
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+const fn verdict_style(verdict: Verdict) -> Style {
+    match verdict {
+        Verdict::Well => Style::Good,
+        Verdict::AtRisk | Verdict::Unknown => Style::Waiting,
+        Verdict::StandsStill => Style::Bad,
+        Verdict::Suspended => Style::Dim,
+    }
+}
+
+/// The namespace is shown only if there are several.
+fn qualified(scenes: &[NamespaceStatus], namespace: &Namespace, name: &str) -> String {
+    let mut shown = scenes
+        .iter()
+        .filter(|it| it.own_nodes().next().is_some() || !it.objects.is_empty());
+    if shown.all(|it| it.namespace == *namespace) {
+        name.to_owned()
+    } else {
+        format!("{namespace}/{name}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::sample;
+    use crate::testing::status::{node, observation, scene};
+
+    #[test]
+    fn status_tells_the_days_of_a_disk_and_the_pruned_blocks() {
+        let nodes = ["a", "b"].map(|name| node(name, Some(9_000), &["a", "b"]));
+        let [pruned, keeper] = nodes;
+        let pruned = pruned.with(|report| {
+            let past = report.past.insert(Default::default());
+            (past.oldest.receipt, past.kept_by) = (7_001, vec![report.sealers[1]]);
+            past.waits = Some("a\nreason".to_owned());
+        });
+        let keeper = keeper.with(|report| report.past.insert(Default::default()).oldest.receipt = 801);
+        let mut seen = observation(vec![pruned, keeper]);
+        let metrics = [
+            "althing_data_free_bytes 10737418240",
+            "althing_data_growth_bytes_per_second 50000",
+        ];
+        seen.answers.values_mut().last().unwrap().samples = metrics.into_iter().filter_map(sample).collect();
+        let text = tables(&[NamespaceStatus::of(&seen)], false, Painter::OFF);
+        let lines = "
+a: group 1 from block 7001; all blocks are on b
+a: group 1 keeps more than its retention: a reason
+b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
+b: group 1 from block 801; no connected member has blocks 1 to 800
+";
+        assert!(text.contains(lines), "{text}");
+    }
+
+    #[test]
+    fn status_names_the_archive_nodes_and_tells_of_missing_states() {
+        let joined = node("a", Some(90), &["a", "b"]).with(|it| it.past.insert(Default::default()).oldest.state = 30);
+        let text = tables(&[scene(vec![joined.clone()])], false, Painter::OFF);
+        assert!(
+            text.contains("a: group 1 has states from block 30; no connected member has all states"),
+            "{text}"
+        );
+        let archive = node("b", Some(90), &["a", "b"]).with(|it| {
+            it.history.archive_nodes.extend(&it.live);
+            it.history.with_all_states.extend(&it.live);
+        });
+        let text = tables(&[scene(vec![joined, archive])], false, Painter::OFF);
+        assert!(text.contains("from block 30; all states are on b\n"), "{text}");
+        assert!(text.contains("group 1: archive nodes: b\n"), "{text}");
+    }
+
+    #[test]
+    fn status_tells_the_step_of_a_node_that_joins() {
+        let joiner = node("b", Some(0), &["a", "b"]).with(|it| it.not_ready = Some("group 1 joins".into()));
+        let seen = observation(vec![node("a", Some(9_000), &["a", "b"]), joiner]);
+        let text = tables(&[NamespaceStatus::of(&seen)], false, Painter::OFF);
+        assert!(text.contains("\nb: group 1 joins\n"), "{text}");
+    }
+
+    #[test]
+    fn node_outside_its_group_is_not_shown_as_ready() {
+        let scenes = [scene(vec![node("a", Some(7), &["a"]), node("new", Some(0), &["a"])])];
+        let table = node_table(&scenes, false).to_string();
+        let ready: Vec<_> = table.lines().skip(1).map(|row| row.contains("ready")).collect();
+        assert_eq!(ready, [true, false], "{table}");
+    }
+
+    #[test]
+    fn tables_fit_80_columns_and_keep_the_verdict_whole() {
+        let long = "node-with-the-longest-name-of-them-all";
+        let scenes = [scene(vec![node(long, Some(12_345_678), &[long])])];
+        let text = tables(&scenes, false, Painter::OFF);
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+        for words in ["PBFT", "1 of 1", "12345678", "one more failure stops it"] {
+            assert!(text.contains(words), "{text}");
+        }
+        assert!(tables(&scenes, true, Painter::OFF).contains(long));
+    }
+}

@@ -1,0 +1,148 @@
+//! Observations and statuses of small namespaces.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use althing_bridge_types::Cause;
+use althing_cli::status::{
+    Answer, KnownGroup, Listeners, NamespaceIndex, NamespaceStatus, NodeHealth, Observation, OwnAgent, OwnNode,
+    Platform, Unreachable,
+};
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::{AgencyName, AgentName, BridgeName, GroupName, Namespace, NodeName};
+use althing_types::genesis::{ConsensusKind, Cryptography};
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
+use althing_types::{GroupId, NodeId};
+use serde_json::json;
+
+/// An own node with group 1.
+#[derive(Clone)]
+pub(crate) struct TestNode {
+    name: &'static str,
+    /// `None` if it is stopped.
+    pub report: Option<GroupStatus>,
+}
+
+impl TestNode {
+    pub(crate) fn with(mut self, change: impl FnOnce(&mut GroupStatus)) -> Self {
+        change(self.report.as_mut().unwrap());
+        self
+    }
+
+    pub(crate) fn seeing(self, live: &[&str]) -> Self {
+        self.with(|report| report.live = live.iter().map(|name| id(name)).collect())
+    }
+}
+
+pub(crate) fn id(name: &str) -> NodeId {
+    let mut bytes = [0; 64];
+    bytes[..name.len()].copy_from_slice(name.as_bytes());
+    NodeId::new(bytes)
+}
+
+pub(crate) fn first_group() -> GroupId {
+    GroupId::try_from(1).unwrap()
+}
+
+/// A node that sees only itself live. Unless it is among its sealers it is joining, but `c` observes.
+pub(crate) fn node(name: &'static str, height: Option<u64>, sealers: &[&str]) -> TestNode {
+    let report = height.map(|height| GroupStatus {
+        height,
+        role: Some(match name {
+            _ if sealers.contains(&name) => GroupRole::Sealer,
+            "c" => GroupRole::Observer,
+            _ => GroupRole::Joining,
+        }),
+        leader: sealers.first().map(|name| id(name)),
+        sealers: sealers.iter().map(|name| id(name)).collect(),
+        live: [id(name)].into(),
+        in_sync: true,
+        ..GroupStatus::default()
+    });
+    TestNode { name, report }
+}
+
+pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
+    let name = |node: &TestNode| NodeName::new(node.name).unwrap();
+    let own = |node: &TestNode| OwnNode {
+        agency: AgencyName::new("agency-a").ok(),
+        state: node.report.as_ref().map_or(NodeHealth::Stopped, |_| NodeHealth::Ready),
+        not_ready: None,
+        pid: node.report.as_ref().map(|_| 4711),
+        listeners: Listeners {
+            rpc: Some(format!("http://{}", node.name)),
+            ..Listeners::default()
+        },
+        groups: [first_group()].into(),
+    };
+    let answer = |node: TestNode| {
+        let report = node.report.map(|group| NodeStatus {
+            groups: [(first_group(), group)].into(),
+            ..NodeStatus::default()
+        });
+        Answer {
+            report: report.ok_or_else(|| Unreachable::Stopped(String::new())),
+            samples: vec![],
+        }
+    };
+    let group = KnownGroup {
+        name: GroupName::new("group-1").ok(),
+        protocol: Some(ConsensusKind::Pbft),
+        genesis: None,
+    };
+    Observation {
+        place: Platform::Machine,
+        edition: Cryptography::Standard,
+        index: NamespaceIndex {
+            namespace: Namespace::new("trade").unwrap(),
+            nodes: nodes.iter().map(|node| (name(node), id(node.name))).collect(),
+            accounts: BTreeMap::new(),
+            own: BTreeSet::new(),
+            agreed: BTreeMap::new(),
+            asks: BTreeMap::new(),
+            remedy: "",
+        },
+        manifests: None,
+        source: None,
+        statuses: vec![],
+        groups: [(first_group(), group)].into(),
+        nodes: nodes.iter().map(|node| (name(node), own(node))).collect(),
+        answers: nodes.into_iter().map(|node| (name(&node), answer(node))).collect(),
+        agents: BTreeMap::new(),
+        certificates: vec![],
+        signers: BTreeSet::new(),
+        gaps: vec![],
+        chains: BTreeMap::new(),
+    }
+}
+
+pub(crate) fn scene(nodes: Vec<TestNode>) -> NamespaceStatus {
+    NamespaceStatus::of(&observation(nodes))
+}
+
+/// A bridge of three own agents, of which two must sign. Each reports these causes, or is stopped.
+pub(crate) fn bridge_status(causes: [Option<&[Cause]>; 3]) -> NamespaceStatus {
+    let mut seen = observation(vec![]);
+    let name = BridgeName::new("rlc").unwrap();
+    let agencies = ["a", "b", "c"];
+    let spec = json!({
+        "group": "group-1", "foreign": {"group": "group-2"}, "token": {"address": ""}, "threshold": 2,
+        "signers": agencies.map(|it| json!({"agency": it})), "contracts": {"foreign": "", "home": ""},
+    });
+    let mut manifests = NamespaceManifests::new(seen.index.namespace.clone());
+    let manifest = althing_crds::v1alpha1::Bridge::new("rlc", serde_json::from_value(spec).unwrap());
+    manifests.bridges.insert(name.clone(), manifest);
+    seen.manifests = Some(Arc::new(manifests));
+    for (agency, causes) in agencies.into_iter().zip(causes) {
+        let problem = |cause: &Cause| json!({"cause": cause, "message": "it \u{1b}says", "remedy": "mend it"});
+        let report = causes.map(|causes| {
+            let problems: Vec<_> = causes.iter().map(problem).collect();
+            let token = json!({"symbol": "R\u{202e}C", "decimals": 9});
+            serde_json::from_value(json!({"problems": problems, "token": token, "sums": {}})).unwrap()
+        });
+        let report = report.ok_or_else(|| Unreachable::Stopped(String::new()));
+        let key = AgentName::new(name.clone(), AgencyName::new(agency).unwrap());
+        seen.agents.insert(key, OwnAgent { log: None, report });
+    }
+    NamespaceStatus::of(&seen)
+}
