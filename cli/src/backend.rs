@@ -101,7 +101,7 @@ pub trait Backend: Send + Sync {
     fn examine<'a>(
         &'a self,
         observation: &'a Observation,
-        scene: &'a NamespaceStatus,
+        status: &'a NamespaceStatus,
         found: &'a [Finding],
     ) -> Pending<'a, Vec<Finding>>;
 

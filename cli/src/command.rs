@@ -35,7 +35,7 @@ pub trait Program: Sized {
     async fn open_all(&self) -> anyhow::Result<Vec<StatusClient>>;
 
     /// Prints the warnings that accompany `status` to standard error. Returns false if the statuses are known to be outdated.
-    async fn print_warnings(&self, scenes: &[NamespaceStatus], format: Format) -> anyhow::Result<bool>;
+    async fn print_warnings(&self, statuses: &[NamespaceStatus], format: Format) -> anyhow::Result<bool>;
 
     /// Returns what `doctor` prints if it has found no nodes, or an error if the user has probably selected the wrong namespace.
     fn without_nodes(&self) -> anyhow::Result<String>;
@@ -142,17 +142,17 @@ impl<P: Program> Command<P> {
 /// Prints the status, and returns whether everything is healthy. With `watch`, prints every change until the output is closed.
 async fn show_status(program: &impl Program, watch: bool, wide: bool, format: Format) -> anyhow::Result<bool> {
     let fetch = async || StatusClient::fetch_all(&program.open_all().await?).await;
-    let text_of = |scenes: &[NamespaceStatus]| match format {
-        Format::Json => render::json(scenes),
-        Format::Table => Ok(render::tables(scenes, wide, Painter::for_stdout())),
+    let text_of = |statuses: &[NamespaceStatus]| match format {
+        Format::Json => render::json(statuses),
+        Format::Table => Ok(render::tables(statuses, wide, Painter::for_stdout())),
     };
     let clear = (watch && stdout().is_terminal()).then_some("\u{1b}[H\u{1b}[2J");
-    let scenes = fetch().await?;
-    let mut shown = text_of(&scenes)?;
+    let statuses = fetch().await?;
+    let mut shown = text_of(&statuses)?;
     output::text(&format!("{}{shown}", clear.unwrap_or_default()))?;
-    let is_current = program.print_warnings(&scenes, format).await?;
+    let is_current = program.print_warnings(&statuses, format).await?;
     if !watch {
-        return Ok(is_current && scenes.iter().all(NamespaceStatus::is_healthy));
+        return Ok(is_current && statuses.iter().all(NamespaceStatus::is_healthy));
     }
     loop {
         tokio::time::sleep(WATCH_INTERVAL).await;
@@ -172,9 +172,9 @@ async fn diagnose(program: &impl Program, format: Format) -> anyhow::Result<bool
     let mut nodes = 0;
     for client in program.open_all().await? {
         let observation = client.observe().await?;
-        let scene = NamespaceStatus::of(&observation);
-        nodes += scene.own_nodes().count();
-        findings.extend(doctor::examine(client.backend(), &observation, &scene).await?);
+        let status = NamespaceStatus::of(&observation);
+        nodes += status.own_nodes().count();
+        findings.extend(doctor::examine(client.backend(), &observation, &status).await?);
     }
     let otherwise = match nodes {
         0 => program.without_nodes()?,

@@ -116,9 +116,9 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     let mut document = if options.documents.is_empty() {
         let mut document = context.create(options)?;
         if options.restored {
-            let scene = NamespaceStatus::of(&backend.observe().await?);
-            let own = own_tickets(&scene, &document, options.force)?;
-            if let Some(first) = first_block(&scene, &document) {
+            let status = NamespaceStatus::of(&backend.observe().await?);
+            let own = own_tickets(&status, &document, options.force)?;
+            if let Some(first) = first_block(&status, &document) {
                 output::line_to_stderr(&format!(
                     "the nodes here have the group only from block {first} on: older transactions and receipts are lost unless another member has them"
                 ));
@@ -154,8 +154,8 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
 }
 
 /// The first block that the own nodes have of a group, if all of them lack older ones.
-fn first_block(scene: &NamespaceStatus, document: &Recovery) -> Option<u64> {
-    let running = scene
+fn first_block(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
+    let running = status
         .hosts(document.group)
         .filter(|(_, member)| member.height.is_some());
     let firsts = running.map(|(_, member)| member.past.as_ref().map_or(0, |past| past.oldest.receipt));
@@ -163,9 +163,9 @@ fn first_block(scene: &NamespaceStatus, document: &Recovery) -> Option<u64> {
 }
 
 /// The tickets of the named own sealers that abstain. A node that is still being restored may have the newest block.
-fn own_tickets(scene: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
+fn own_tickets(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
     let mut tickets = Vec::new();
-    for (node, member) in scene.hosts(document.group) {
+    for (node, member) in status.hosts(document.group) {
         ensure!(
             is_forced || member.height.is_some(),
             "Node {} does not run group {} yet, and may bring later blocks; wait for it, or add --force",
@@ -185,14 +185,14 @@ async fn check_preconditions(
     fault_model: FaultModel,
 ) -> anyhow::Result<()> {
     let id = document.group;
-    let scene = NamespaceStatus::of(&backend.observe().await?);
+    let status = NamespaceStatus::of(&backend.observe().await?);
     let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stands_still;
     ensure!(
-        !scene.group(id).is_some_and(has_quorum),
+        !status.group(id).is_some_and(has_quorum),
         "group {id} needs no recovery: a quorum of its sealers lives. Change its sealers by vote (docs/operations/changes.md); \
          if it stands still all the same, add --force"
     );
-    for (node, member) in scene.hosts(id) {
+    for (node, member) in status.hosts(id) {
         ensure!(
             !(member.history.as_ref().is_some_and(|it| it.unconfirmed) && member.height == Some(document.height)),
             "the sealers have changed between block {} of Node {} and its checkpoint, so former sealers could have forged that ledger. Confirm \
@@ -215,7 +215,7 @@ async fn check_preconditions(
     let quorum = fault_model.quorum(named.len());
     let will_vote =
         |it: &MemberState| it.can_vote() || it.ticket.is_some_and(|ticket| document.tickets.contains(&ticket));
-    let non_voters = scene
+    let non_voters = status
         .own_nodes()
         .filter(|node| node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote));
     let non_voters: Vec<&str> = non_voters.map(|node| node.name.as_str()).collect();
@@ -227,7 +227,7 @@ async fn check_preconditions(
         quorum,
         named.len(),
         non_voters.join(", "),
-        scene.place.program()
+        status.platform.program()
     );
     Ok(())
 }

@@ -11,7 +11,7 @@ use crate::reports::{self, within};
 use crate::snapshot::NamespaceSnapshot;
 use crate::tunnels::{Tunnels, no_answer};
 
-/// All at the same time. A missing pod opens no tunnel, and the scene then takes the operator's word.
+/// All at the same time. A missing pod opens no tunnel, and the status then takes the operator's word.
 pub(crate) async fn fetch(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patience: Duration) -> Agents {
     let manifests = &snapshot.manifests;
     let mut requests = vec![];

@@ -217,9 +217,15 @@ impl ClusterBackend {
         )
     }
 
-    async fn exchange(&self, node: &NodeName, door: Endpoint, path: &str, request: &Value) -> anyhow::Result<Value> {
-        let connect = Box::pin(self.connect_rpc(node, door, self.patience()));
-        let sent = self.tunnels.send((node, door), connect, path, Some(request));
+    async fn exchange(
+        &self,
+        node: &NodeName,
+        endpoint: Endpoint,
+        path: &str,
+        request: &Value,
+    ) -> anyhow::Result<Value> {
+        let connect = Box::pin(self.connect_rpc(node, endpoint, self.patience()));
+        let sent = self.tunnels.send((node, endpoint), connect, path, Some(request));
         parse(node, within(self.patience(), sent).await)
     }
 
@@ -235,7 +241,7 @@ impl ClusterBackend {
     async fn connect_rpc(
         &self,
         node: &NodeName,
-        door: Endpoint,
+        endpoint: Endpoint,
         patience: Duration,
     ) -> Result<Connection, Unreachable> {
         let port = self.running().remove(node);
@@ -248,7 +254,7 @@ impl ClusterBackend {
             Purpose::Command | Purpose::Web => self.certificate_file(&identity, names::TRUST_FILE).await,
         };
         let trust = trust.or_else(|error| published_trust(&snapshot.manifests, node).ok_or(error));
-        let admin = match door {
+        let admin = match endpoint {
             Endpoint::RpcAsAdmin => Some(
                 self.admin_credentials(&snapshot.manifests, node)
                     .await
@@ -417,7 +423,7 @@ async fn read_one(client: &Client, scope: &Scope) -> anyhow::Result<NamespaceSna
 }
 
 fn parse(node: &NodeName, answer: Result<String, Unreachable>) -> anyhow::Result<Value> {
-    let text = answer.map_err(|silence| anyhow!("ask Node {node}: {}", silence.message()))?;
+    let text = answer.map_err(|unreachable| anyhow!("ask Node {node}: {}", unreachable.message()))?;
     serde_json::from_str(&text).with_context(|| format!("read the answer of Node {node}"))
 }
 

@@ -82,9 +82,9 @@ impl Program for Cluster {
         Ok(clients)
     }
 
-    async fn print_warnings(&self, scenes: &[NamespaceStatus], format: Format) -> anyhow::Result<bool> {
+    async fn print_warnings(&self, statuses: &[NamespaceStatus], format: Format) -> anyhow::Result<bool> {
         let (client, scope) = self.connect().await?;
-        if scenes.is_empty() && format == Format::Table {
+        if statuses.is_empty() && format == Format::Table {
             output::line_to_stderr(&format!("no consortium, agency, group or node in {scope}"));
         }
         let snapshots: Vec<_> = self.opened.borrow().iter().map(|it| (*it.snapshot()).clone()).collect();

@@ -116,7 +116,7 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
         .find_map(|name| manifests.edition(name.as_str()));
     let index = index(manifests);
     Observation {
-        place: Platform::Cluster,
+        platform: Platform::Cluster,
         edition: edition.unwrap_or(Cryptography::Standard),
         manifests: Some(Arc::new(manifests.clone())),
         source: None,
@@ -175,7 +175,7 @@ mod tests {
         let (mut snapshot, mut answers) = healthy();
         let forbidden = Answer::silent(Unreachable::Forbidden(String::new()));
         answers.values_mut().for_each(|answer| answer.clone_from(&forbidden));
-        let status = snapshot
+        let recorded = snapshot
             .manifests
             .groups
             .get_mut("group-1")
@@ -183,10 +183,10 @@ mod tests {
             .status
             .as_mut()
             .unwrap();
-        status
+        recorded
             .conditions
             .push(condition("QuorumAtRisk", "False", "FaultsTolerated", ""));
-        status.changes.push(ChangeStatus {
+        recorded.changes.push(ChangeStatus {
             id: format!("0x{}", "cd".repeat(32)),
             subject: "node-3".into(),
             from: "Sealer".into(),
@@ -196,18 +196,18 @@ mod tests {
             state: "Voting".into(),
             blocked_by: None,
         });
-        let scene = NamespaceStatus::of(&observation(&snapshot, answers));
-        assert_eq!(scene.gaps, [Gap::PortForward]);
+        let status = NamespaceStatus::of(&observation(&snapshot, answers));
+        assert_eq!(status.gaps, [Gap::PortForward]);
         assert_eq!(
-            (scene.groups[0].verdict, &scene.groups[0].source),
+            (status.groups[0].verdict, &status.groups[0].source),
             (Verdict::Well, &None)
         );
-        let node = &scene.nodes[0];
+        let node = &status.nodes[0];
         assert_eq!(
             (node.state, node.groups[0].role),
             (NodeHealth::Ready, ChainRole::Sealer)
         );
-        let [approval] = scene.approvals.as_slice() else {
+        let [approval] = status.approvals.as_slice() else {
             panic!("one change is open")
         };
         assert!(approval.effect.as_ref().unwrap().lowers_tolerance() && approval.may_vote.is_empty());

@@ -72,15 +72,21 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
         }
     }
     if let Some(there) = &options.to_namespace {
-        let place = format!("Secret {} in namespace {there}", options.secret);
+        let destination = format!("Secret {} in namespace {there}", options.secret);
         let api = Api::namespaced(backend.api::<Secret>().into_client(), there);
-        copy(&folder, &api, (&options.secret, &place), format!("{here}/{agency}")).await?;
+        copy(
+            &folder,
+            &api,
+            (&options.secret, &destination),
+            format!("{here}/{agency}"),
+        )
+        .await?;
         let steps = format!(
             "Mount it at {}, and label the pod {}=true.\n",
             sdk::MOUNT_PATH,
             label::CLIENT
         );
-        folder.report(&place, sdk::MOUNT_PATH, &steps, format)?;
+        folder.report(&destination, sdk::MOUNT_PATH, &steps, format)?;
         if there != here && !admits(&snapshot.manifests, agency, there) {
             output::line_to_stderr(&format!(
                 "althing: no node of {agency} admits namespace {there} yet; add it to spec.rpc.clientNamespaces of the Nodes, or to \
@@ -95,18 +101,18 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
 async fn copy(
     folder: &SdkFolder,
     api: &Api<Secret>,
-    (name, place): (&str, &str),
+    (name, destination): (&str, &str),
     source: String,
 ) -> anyhow::Result<()> {
-    let failed = |error| anyhow!("write {place}: {}", describe_api_error(&error));
+    let failed = |error| anyhow!("write {destination}: {}", describe_api_error(&error));
     let found = api.get_opt(name).await.map_err(failed)?;
     let is_new = found.is_none();
     let mut secret = found.unwrap_or_default();
     ensure!(
         is_new || secret.annotations().get(SOURCE_ANNOTATION) == Some(&source),
-        "{place} is no copy of {source}; nothing was changed. Choose another name with --secret"
+        "{destination} is no copy of {source}; nothing was changed. Choose another name with --secret"
     );
-    let changes = folder.changes(place, sdk::MOUNT_PATH, &secrets::texts(&secret))?;
+    let changes = folder.changes(destination, sdk::MOUNT_PATH, &secrets::texts(&secret))?;
     let changes = changes
         .into_iter()
         .map(|(file, text)| (file, ByteString(text.into_bytes())));

@@ -137,12 +137,12 @@ impl Tunnels {
     /// Sends a request over a kept connection, and over a new one from `connect` if there is none or it fails. The request may arrive twice.
     pub(crate) async fn send(
         &self,
-        (node, door): (&impl InPod, Endpoint),
+        (node, endpoint): (&impl InPod, Endpoint),
         connect: impl Future<Output = Result<Connection, Unreachable>>,
         path: &str,
         body: Option<&Value>,
     ) -> Result<String, Unreachable> {
-        let key = (node.pod(), door);
+        let key = (node.pod(), endpoint);
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = idle().get_mut(&key).and_then(Vec::pop);
         let reused = match kept {

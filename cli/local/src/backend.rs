@@ -66,10 +66,10 @@ impl Backend for LocalBackend {
     fn examine<'a>(
         &'a self,
         observation: &'a Observation,
-        scene: &'a NamespaceStatus,
+        status: &'a NamespaceStatus,
         _: &'a [Finding],
     ) -> Pending<'a, Vec<Finding>> {
-        Box::pin(async move { doctor::examine(&self.local, observation, scene) })
+        Box::pin(async move { doctor::examine(&self.local, observation, status) })
     }
 
     fn log<'a>(&'a self, node: &'a NodeName) -> Pending<'a, String> {

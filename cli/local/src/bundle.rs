@@ -80,8 +80,8 @@ fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyh
     let mut notes = vec![];
     let genesis = read_genesis_documents(&local, &known, args, &mut notes);
     let documents = export::documents(&known, args, &genesis, &mut notes);
-    let place = format!("namespace {} of {}", known.namespace, location.folder.display());
-    export::write(&documents, &notes, &place, global.output)
+    let origin = format!("namespace {} of {}", known.namespace, location.folder.display());
+    export::write(&documents, &notes, &origin, global.output)
 }
 
 /// Prints the changes of an import; false if any is refused.

@@ -192,7 +192,7 @@ impl LocalBackend {
         let names = || nodes.iter().map(|node| node.process.node.clone());
         let certificates = self.certificate_files(&index, &nodes).into_iter();
         Ok(Observation {
-            place: Platform::Machine,
+            platform: Platform::Machine,
             edition: edition.unwrap_or(Cryptography::Standard),
             gaps: declared.clone().err().map(Gap::Manifests).into_iter().collect(),
             manifests: declared.ok(),

@@ -79,10 +79,10 @@ impl Program for GlobalArgs {
         namespace::clients(&LocalView::new(&state::directory(self)?))
     }
 
-    async fn print_warnings(&self, scenes: &[NamespaceStatus], format: Format) -> anyhow::Result<bool> {
+    async fn print_warnings(&self, statuses: &[NamespaceStatus], format: Format) -> anyhow::Result<bool> {
         let directory = state::directory(self)?;
         if format == Format::Table && LocalView::new(&directory).nodes()?.is_empty() {
-            let advice = if render::own_nodes(scenes).any(|node| node.state == NodeHealth::Suspended) {
+            let advice = if render::own_nodes(statuses).any(|node| node.state == NodeHealth::Suspended) {
                 "to resume, remove spec.suspend and run"
             } else {
                 "start some with"

@@ -3,7 +3,7 @@
 use althing_bridge::state::Bridge;
 use althing_bridge_types::Side;
 
-use super::site::Site;
+use super::context::BridgeContext;
 use crate::status::BridgeVerdict;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,13 +17,13 @@ pub(super) enum Closure {
 
 impl Closure {
     /// None while the bridge carries transfers.
-    pub(super) async fn find(site: &Site, bridge: &Bridge<'_>) -> anyhow::Result<Option<Self>> {
+    pub(super) async fn find(context: &BridgeContext, bridge: &Bridge<'_>) -> anyhow::Result<Option<Self>> {
         let minted = bridge.amounts(Side::Home).await?.held;
         let locked = bridge.amounts(Side::Foreign).await?.held;
         // A withdrawal that is paid between the two readings only looks like a deficit.
         let is_short = locked < minted && locked < bridge.amounts(Side::Home).await?.held;
         let paused = [bridge.settings.foreign.paused, bridge.settings.home.paused];
-        Ok(Self::of(site.stop, is_short, paused))
+        Ok(Self::of(context.stop, is_short, paused))
     }
 
     /// `paused` is the foreign chain's, then the group's.

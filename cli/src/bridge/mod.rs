@@ -2,7 +2,7 @@
 
 pub mod amount;
 mod closure;
-mod site;
+mod context;
 mod status;
 mod transfer;
 
@@ -18,7 +18,7 @@ use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use self::site::{Choice, Site};
+use self::context::{BridgeContext, Choice};
 use crate::backend::Backend;
 use crate::key_file;
 use crate::terminal::output::{self, Format};
@@ -78,34 +78,34 @@ struct TransferArgs {
 
 /// Runs a command.
 pub async fn run(backend: Arc<dyn Backend>, options: &Options, format: Format) -> anyhow::Result<bool> {
-    let site = Box::pin(Site::open(&backend, &options.choice)).await?;
+    let context = Box::pin(BridgeContext::open(&backend, &options.choice)).await?;
     match &options.command {
-        Command::Deploy { key, agency } => Box::pin(deploy(&*backend, &site, key, agency.as_deref(), format)).await,
-        Command::Deposit(args) => Box::pin(transfer::begin(&site, Side::Foreign, args, format)).await,
-        Command::Withdraw(args) => Box::pin(transfer::begin(&site, Side::Home, args, format)).await,
-        Command::Status { transaction: None } => Box::pin(status::show(&site, format)).await,
+        Command::Deploy { key, agency } => Box::pin(deploy(&*backend, &context, key, agency.as_deref(), format)).await,
+        Command::Deposit(args) => Box::pin(transfer::begin(&context, Side::Foreign, args, format)).await,
+        Command::Withdraw(args) => Box::pin(transfer::begin(&context, Side::Home, args, format)).await,
+        Command::Status { transaction: None } => Box::pin(status::show(&context, format)).await,
         Command::Status {
             transaction: Some(hash),
-        } => Box::pin(transfer::show(&site, *hash, format)).await,
-        Command::Deliver { transaction, key } => Box::pin(transfer::deliver(&site, *transaction, key, format)).await,
+        } => Box::pin(transfer::show(&context, *hash, format)).await,
+        Command::Deliver { transaction, key } => Box::pin(transfer::deliver(&context, *transaction, key, format)).await,
     }?;
     Ok(true)
 }
 
 async fn deploy(
     backend: &dyn Backend,
-    site: &Site,
+    context: &BridgeContext,
     key: &Path,
     agency: Option<&str>,
     format: Format,
 ) -> anyhow::Result<()> {
-    let name = &site.declared.name;
+    let name = &context.declared.name;
     ensure!(
-        site.declared.contracts.is_none(),
+        context.declared.contracts.is_none(),
         "Bridge {name} has spec.contracts already; `{} bridge status` checks them",
-        site.program
+        context.program
     );
-    let settings = site.settings()?;
+    let settings = context.settings()?;
     let artifacts = Artifacts::find()?;
     let foreign = read_key(key)?;
     let home = match agency {
@@ -114,7 +114,7 @@ async fn deploy(
     };
     let keys = Sides { foreign, home };
     let parties = Sides::from_fn(|side| Party {
-        client: &site.clients[side],
+        client: &context.clients[side],
         key: &keys[side],
     });
     let threshold = usize::from(settings.threshold);
@@ -126,7 +126,7 @@ async fn deploy(
     }
     let deployed = althing_bridge::deploy(
         parties,
-        site.declared.token,
+        context.declared.token,
         &settings,
         &artifacts,
         &output::line_to_stderr,
@@ -135,7 +135,7 @@ async fn deploy(
     output::line_to_stderr(&format!(
         "Add this field to the spec of Bridge {name}, at every agency. The agents' accounts need coins on the foreign chain, \
          and must be permitted to send on the group: `{} bridge status` lists them.",
-        site.program
+        context.program
     ));
     let foreign = sides.foreign.founder.to_string();
     let home = sides.home.founder.to_string();

@@ -7,23 +7,23 @@ use serde_json::json;
 
 use super::amount;
 use super::closure::Closure;
-use super::site::Site;
+use super::context::BridgeContext;
 use crate::terminal::output::{self, Format};
 use crate::terminal::table::{Table, or_dash};
 
 const COIN_DECIMALS: u8 = 18;
 
-pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
-    let bridge = site.verified().await?;
+pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Result<()> {
+    let bridge = context.verified().await?;
     let amounts = Sides {
         foreign: bridge.amounts(Side::Foreign).await?,
         home: bridge.amounts(Side::Home).await?,
     };
-    let closure = Closure::find(site, &bridge).await?;
-    let refusal = closure.map(|it| it.reason(site.program));
+    let closure = Closure::find(context, &bridge).await?;
+    let refusal = closure.map(|it| it.reason(context.program));
     let mut coins = Vec::new();
-    for (agency, account) in &site.accounts {
-        let balance = site
+    for (agency, account) in &context.accounts {
+        let balance = context
             .clients
             .foreign
             .request("eth_getBalance", json!([account, Block::Latest]));
@@ -47,7 +47,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
         let signers = coins
             .iter()
             .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
-        let name = &site.declared.name;
+        let name = &context.declared.name;
         let signers = signers.collect::<Vec<_>>();
         return output::json(&json!({
             "name": name.as_str(), "token": settings.home.token, "chains": chains, "signers": signers, "refusal": refusal,
@@ -103,7 +103,7 @@ pub(super) async fn show(site: &Site, format: Format) -> anyhow::Result<()> {
         .collect();
     for stranger in on_chain
         .into_iter()
-        .filter(|it| !site.accounts.values().any(|known| known == *it))
+        .filter(|it| !context.accounts.values().any(|known| known == *it))
     {
         add("(unknown)", stranger, None);
     }

@@ -12,7 +12,7 @@ use althing_bridge_types::{Side, Stage, Transfer};
 use anyhow::{Context, bail, ensure};
 
 use super::closure::Closure;
-use super::site::Site;
+use super::context::BridgeContext;
 use super::{TransferArgs, amount, read_key};
 use crate::describe_error;
 use crate::terminal::output::{self, Format};
@@ -28,9 +28,14 @@ struct Seen {
     blocks_due: u64,
 }
 
-pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format: Format) -> anyhow::Result<()> {
+pub(super) async fn begin(
+    context: &BridgeContext,
+    origin: Side,
+    args: &TransferArgs,
+    format: Format,
+) -> anyhow::Result<()> {
     let key = read_key(&args.key)?;
-    let mut bridge = site.verified().await?;
+    let mut bridge = context.verified().await?;
     let token = &bridge.settings.home.token;
     let account = key.address();
     let units = amount::parse(&args.amount, token.decimals)?;
@@ -42,8 +47,8 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
         amount::of(token, held)
     );
     let refused = || format!("the {} is refused", origin.transfer());
-    if let Some(closure) = Closure::find(site, &bridge).await? {
-        bail!("{}: {}", refused(), closure.reason(site.program));
+    if let Some(closure) = Closure::find(context, &bridge).await? {
+        bail!("{}: {}", refused(), closure.reason(context.program));
     }
     bridge.check(origin, recipient, units).await.with_context(refused)?;
     if origin == Side::Foreign {
@@ -51,14 +56,14 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
             .await
             .context("approve the lock for the amount")?;
     }
-    let client = &site.clients[origin];
+    let client = &context.clients[origin];
     let call = bridge.deployment.transfer(origin, recipient, units);
     let hash = client
         .send(&key, call.to.into(), call.data)
         .await
         .with_context(refused)?;
     let mut progress = Progress::new();
-    let program = site.program;
+    let program = context.program;
     progress.done(&format!(
         "Sent. It goes on without this command; to follow it: {program} bridge status {hash}"
     ));
@@ -73,12 +78,12 @@ pub(super) async fn begin(site: &Site, origin: Side, args: &TransferArgs, format
                 progress.done(&advice);
             }
             // The bridge may have been paused meanwhile.
-            if let Ok(newer) = site.verified().await {
+            if let Ok(newer) = context.verified().await {
                 bridge = newer;
             }
         }
         // The receipt is read each time: a reorganisation can give the transfer another nonce.
-        match look(site, &bridge, origin, hash).await {
+        match find_transfers(context, &bridge, origin, hash).await {
             Ok(Some(seen)) if args.no_wait || seen.transfers.iter().all(|it| it.stage == Stage::Delivered) => {
                 progress.finish();
                 return print(&bridge, &seen, format);
@@ -116,13 +121,13 @@ async fn approve(bridge: &Bridge<'_>, key: &Key, units: U256) -> anyhow::Result<
     Ok(())
 }
 
-pub(super) async fn show(site: &Site, hash: B256, format: Format) -> anyhow::Result<()> {
-    let bridge = site.verified().await?;
-    let seen = find(site, &bridge, hash).await?;
+pub(super) async fn show(context: &BridgeContext, hash: B256, format: Format) -> anyhow::Result<()> {
+    let bridge = context.verified().await?;
+    let seen = find(context, &bridge, hash).await?;
     print(&bridge, &seen, format)?;
     let waits = |it: &Transfer| matches!(it.stage, Stage::Signing | Stage::Deliverable);
     if format == Format::Table && seen.transfers.iter().any(waits) {
-        output::line_to_stderr(&advice(site.program, hash));
+        output::line_to_stderr(&advice(context.program, hash));
     }
     Ok(())
 }
@@ -134,27 +139,27 @@ fn advice(program: &str, hash: B256) -> String {
     )
 }
 
-pub(super) async fn deliver(site: &Site, hash: B256, key: &Path, format: Format) -> anyhow::Result<()> {
+pub(super) async fn deliver(context: &BridgeContext, hash: B256, key: &Path, format: Format) -> anyhow::Result<()> {
     let key = read_key(key)?;
-    let bridge = site.verified().await?;
-    let seen = find(site, &bridge, hash).await?;
+    let bridge = context.verified().await?;
+    let seen = find(context, &bridge, hash).await?;
     for transfer in seen.transfers.iter().filter(|it| it.stage != Stage::Delivered) {
         let Some(data) = transfer.delivery.clone() else {
             let stage = stage(&bridge, &seen, transfer);
-            let program = site.program;
+            let program = context.program;
             bail!("it cannot be delivered yet: {stage}; `{program} status` shows whether the agents work");
         };
         let destination = transfer.origin.other();
         let to = bridge.deployment.sides[destination].mailbox;
-        let delivered = site.clients[destination].transact(&key, &Call { to, data }).await;
+        let delivered = context.clients[destination].transact(&key, &Call { to, data }).await;
         delivered.with_context(|| format!("deliver on {destination}"))?;
     }
-    print(&bridge, &find(site, &bridge, hash).await?, format)
+    print(&bridge, &find(context, &bridge, hash).await?, format)
 }
 
-async fn find(site: &Site, bridge: &Bridge<'_>, hash: B256) -> anyhow::Result<Seen> {
+async fn find(context: &BridgeContext, bridge: &Bridge<'_>, hash: B256) -> anyhow::Result<Seen> {
     for origin in Side::BOTH {
-        if let Some(seen) = look(site, bridge, origin, hash).await? {
+        if let Some(seen) = find_transfers(context, bridge, origin, hash).await? {
             ensure!(
                 !seen.transfers.is_empty(),
                 "transaction {hash} of {origin} began no transfer over this bridge"
@@ -165,12 +170,17 @@ async fn find(site: &Site, bridge: &Bridge<'_>, hash: B256) -> anyhow::Result<Se
     bail!("no block of the two chains has the transaction {hash}")
 }
 
-async fn look(site: &Site, bridge: &Bridge<'_>, origin: Side, hash: B256) -> anyhow::Result<Option<Seen>> {
-    let client = &site.clients[origin];
+async fn find_transfers(
+    context: &BridgeContext,
+    bridge: &Bridge<'_>,
+    origin: Side,
+    hash: B256,
+) -> anyhow::Result<Option<Seen>> {
+    let client = &context.clients[origin];
     let Some(receipt) = client.receipt(hash).await? else {
         return Ok(None);
     };
-    let final_height = client.final_height(site.finality(origin)).await?;
+    let final_height = client.final_height(context.finality(origin)).await?;
     let mut transfers = Vec::new();
     for message in bridge.messages(origin, &receipt) {
         transfers.push(bridge.transfer(origin, &receipt, &message, final_height).await?);

@@ -23,10 +23,10 @@ pub type GenesisDocuments = BTreeMap<GroupName, String>;
 const DOCUMENT_BYTES_MAX: usize = 65_536;
 
 /// Writes the bundle; false if `notes` list omissions.
-pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format) -> anyhow::Result<bool> {
+pub fn write(documents: &[Value], notes: &[String], origin: &str, output: Format) -> anyhow::Result<bool> {
     ensure!(
         !documents.is_empty(),
-        "{place} has nothing to export: {}",
+        "{origin} has nothing to export: {}",
         notes.join("; ")
     );
     let text = match output {

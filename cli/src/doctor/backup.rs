@@ -6,8 +6,8 @@ use super::finding::Finding;
 use super::symptom::Symptom;
 use crate::status::NamespaceStatus;
 
-pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
-    let members = scene
+pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
+    let members = status
         .own_nodes()
         .flat_map(|node| node.groups.iter().map(move |member| (node, member)));
     let failed = members.filter_map(|(node, member)| {
@@ -17,7 +17,7 @@ pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
             printable(member.backup.as_ref()?.error.as_ref()?),
             format!(
                 "remove the cause; the node tries again by itself, or at once after {} backup now (docs/operations/ledger-backups.md)",
-                scene.place.program()
+                status.platform.program()
             ),
         ))
     });

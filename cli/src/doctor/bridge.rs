@@ -9,25 +9,25 @@ use super::symptom::Symptom;
 use crate::status::{AgentHealth, BridgeState, BridgeVerdict, NamespaceStatus, Platform, SignerState, Unreachable};
 
 /// Returns the findings about every bridge of the namespace.
-pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
+pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     let mut findings = vec![];
-    for bridge in &scene.bridges {
-        let place = format!("Bridge/{}", bridge.name);
-        findings.extend(reported(&place, bridge));
+    for bridge in &status.bridges {
+        let location = format!("Bridge/{}", bridge.name);
+        findings.extend(reported(&location, bridge));
         if bridge.verdict == BridgeVerdict::NotDeployed {
-            findings.push(undeployed(scene.place, &place, bridge));
+            findings.push(undeployed(status.platform, &location, bridge));
             continue;
         }
         let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
-        findings.extend(down.map(|signer| stopped(scene.place, &place, bridge, signer)));
-        findings.extend(suspension(scene.place, &place, bridge));
-        findings.extend(differences(scene.place, &place, bridge));
+        findings.extend(down.map(|signer| stopped(status.platform, &location, bridge, signer)));
+        findings.extend(suspension(status.platform, &location, bridge));
+        findings.extend(differences(status.platform, &location, bridge));
     }
     findings
 }
 
 /// Agents that say the same make one finding.
-fn reported(place: &str, bridge: &BridgeState) -> Vec<Finding> {
+fn reported(location: &str, bridge: &BridgeState) -> Vec<Finding> {
     let mut agencies = BTreeMap::<_, Vec<&str>>::new();
     for signer in &bridge.signers {
         for it in &signer.problems {
@@ -36,18 +36,18 @@ fn reported(place: &str, bridge: &BridgeState) -> Vec<Finding> {
         }
     }
     let found = agencies.into_iter().map(|((cause, why, remedy), agencies)| {
-        let place = format!("{place} at {}", agencies.join(", "));
+        let location = format!("{location} at {}", agencies.join(", "));
         let symptom = Symptom::Agent { cause };
         if cause.is_warning() || cause == Cause::CatchingUp {
-            Finding::warning(place, symptom, why, remedy)
+            Finding::warning(location, symptom, why, remedy)
         } else {
-            Finding::problem(place, symptom, why, remedy)
+            Finding::problem(location, symptom, why, remedy)
         }
     });
     found.collect()
 }
 
-fn undeployed(platform: Platform, place: &str, bridge: &BridgeState) -> Finding {
+fn undeployed(platform: Platform, location: &str, bridge: &BridgeState) -> Finding {
     let program = platform.program();
     let apply = platform.apply_command();
     let advice = format!(
@@ -55,23 +55,29 @@ fn undeployed(platform: Platform, place: &str, bridge: &BridgeState) -> Finding 
         bridge.name
     );
     let why = "the manifest has no spec.contracts, so no agent runs";
-    Finding::warning(place, Symptom::BridgeNotDeployed, why, advice)
+    Finding::warning(location, Symptom::BridgeNotDeployed, why, advice)
 }
 
-fn stopped(platform: Platform, place: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
+fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
     // An agent without a record was never started, and the last `up` has said why.
-    let why = (signer.silence.as_ref().map(Unreachable::message)).or(bridge.obstacle.as_deref());
+    let why = (signer.unreachable.as_ref().map(Unreachable::message)).or(bridge.obstacle.as_deref());
     let mut why = why.unwrap_or("it was not started").to_owned();
     why.extend(signer.log.as_ref().map(|it| format!("; its log is {}", it.display())));
     let advice = match platform {
         Platform::Machine => "althing up starts it; it reads all that it has missed from the chains",
         Platform::Cluster => "check its pod; once it runs, it reads all that it has missed from the chains",
     };
-    Finding::problem(format!("{place} at {}", signer.agency), Symptom::AgentDown, why, advice).mended_by(UP)
+    Finding::problem(
+        format!("{location} at {}", signer.agency),
+        Symptom::AgentDown,
+        why,
+        advice,
+    )
+    .mended_by(UP)
 }
 
 /// A suspension is no fault, unless it leaves too few signers to agents that are meant to work.
-fn suspension(platform: Platform, place: &str, bridge: &BridgeState) -> Option<Finding> {
+fn suspension(platform: Platform, location: &str, bridge: &BridgeState) -> Option<Finding> {
     let apply = platform.apply_command();
     let suspended = bridge.signers.iter().filter(|it| it.state == AgentHealth::Suspended);
     let suspended: Vec<_> = suspended.map(|it| it.agency.as_str()).collect();
@@ -81,7 +87,7 @@ fn suspension(platform: Platform, place: &str, bridge: &BridgeState) -> Option<F
         let why = format!("it is suspended, which leaves {left} of the {needed} signers that a transfer needs");
         let advice = format!("remove spec.suspend from the Agency, then {apply}");
         Finding::problem(
-            format!("{place} at {}", suspended.join(", ")),
+            format!("{location} at {}", suspended.join(", ")),
             Symptom::AgentDown,
             why,
             advice,
@@ -89,7 +95,11 @@ fn suspension(platform: Platform, place: &str, bridge: &BridgeState) -> Option<F
     })
 }
 
-fn differences<'a>(platform: Platform, place: &'a str, bridge: &'a BridgeState) -> impl Iterator<Item = Finding> + 'a {
+fn differences<'a>(
+    platform: Platform,
+    location: &'a str,
+    bridge: &'a BridgeState,
+) -> impl Iterator<Item = Finding> + 'a {
     let program = platform.program();
     bridge.changes.iter().map(move |it| {
         let signed = it.signers.len();
@@ -100,7 +110,7 @@ fn differences<'a>(platform: Platform, place: &'a str, bridge: &'a BridgeState) 
         } else {
             "have the other agencies declare the same in their Bridges, or take your change back".to_owned()
         };
-        Finding::warning(place, Symptom::BridgeDiffers, why, advice)
+        Finding::warning(location, Symptom::BridgeDiffers, why, advice)
     })
 }
 
@@ -112,23 +122,23 @@ mod tests {
 
     #[test]
     fn suspension_is_a_finding_only_below_the_threshold() {
-        let mut scene = bridge_status([Some(&[]); 3]);
+        let mut status = bridge_status([Some(&[]); 3]);
         for (index, findings) in [0, 1, 0].into_iter().enumerate() {
-            scene.bridges[0].signers[index].state = AgentHealth::Suspended;
-            assert_eq!(examine(&scene).len(), findings);
+            status.bridges[0].signers[index].state = AgentHealth::Suspended;
+            assert_eq!(examine(&status).len(), findings);
         }
     }
 
     #[test]
     fn signed_change_waits_for_coins_and_not_for_partners() {
         for (signed, words) in [(1, "declare the same"), (2, "with coins")] {
-            let mut scene = bridge_status([Some(&[]); 3]);
-            scene.bridges[0].changes.push(althing_bridge_types::Change {
+            let mut status = bridge_status([Some(&[]); 3]);
+            status.bridges[0].changes.push(althing_bridge_types::Change {
                 signers: vec![alloy_primitives::Address::ZERO; signed],
                 needed: 2,
                 ..Default::default()
             });
-            let found = format!("{:?}", examine(&scene));
+            let found = format!("{:?}", examine(&status));
             assert!(found.contains(words), "{found}");
         }
     }
@@ -136,19 +146,22 @@ mod tests {
     #[test]
     fn equal_problems_are_one_finding_on_both_platforms() {
         assert_eq!(examine(&bridge_status([Some(&[]); 3])), []);
-        let mut scene = bridge_status([
+        let mut status = bridge_status([
             Some(&[Cause::NoGas, Cause::EndpointFaulty]),
             Some(&[Cause::NoGas]),
             None,
         ]);
-        let found = |scene: &NamespaceStatus| -> Vec<_> {
-            let all = examine(scene).into_iter();
+        let found = |status: &NamespaceStatus| -> Vec<_> {
+            let all = examine(status).into_iter();
             all.map(|it| (it.severity, it.location)).collect()
         };
         let at = |severity, agencies| (severity, format!("Bridge/rlc at {agencies}"));
-        assert_eq!(found(&scene), [at(Problem, "a, b"), at(Warning, "a"), at(Problem, "c")]);
-        let local = found(&scene);
-        scene.place = Platform::Cluster;
-        assert_eq!(found(&scene), local);
+        assert_eq!(
+            found(&status),
+            [at(Problem, "a, b"), at(Warning, "a"), at(Problem, "c")]
+        );
+        let local = found(&status);
+        status.platform = Platform::Cluster;
+        assert_eq!(found(&status), local);
     }
 }

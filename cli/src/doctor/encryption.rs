@@ -6,34 +6,34 @@ use super::finding::Finding;
 use super::symptom::Symptom;
 use crate::status::{NamespaceStatus, NodeState, Platform};
 
-pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
-    let arrives = match scene.place {
+pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
+    let arrives = match status.platform {
         Platform::Machine => "althing up passes a changed Secret on",
         Platform::Cluster => "a changed Secret takes up to two minutes to reach the pod",
     };
     let of_node = |node: &NodeState| {
-        let status = node.encryption.as_ref()?;
+        let encryption = node.encryption.as_ref()?;
         // A server chooses parts of the message, which could contain terminal escape sequences.
-        let why = printable(status.problem.as_ref()?);
-        let place = node.name.to_string();
+        let why = printable(encryption.problem.as_ref()?);
+        let location = node.name.to_string();
         let advice = format!("correct the Secret of spec.encryption, or Vault, as the message says; {arrives}");
-        Some(if status.cipher.is_some() {
+        Some(if encryption.cipher.is_some() {
             Finding::warning(
-                place,
+                location,
                 Symptom::KeyAtRisk,
                 why,
                 format!("{advice}. Do not restart the node until then"),
             )
         } else {
             Finding::problem(
-                place,
+                location,
                 Symptom::KeyUnavailable,
                 why,
                 format!("{advice}. Keep the node's data"),
             )
         })
     };
-    scene.nodes.iter().filter_map(of_node).collect()
+    status.nodes.iter().filter_map(of_node).collect()
 }
 
 #[cfg(test)]

@@ -10,26 +10,26 @@ use super::undeclared;
 use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform, Verdict};
 
 /// Finds problems that show only across several nodes.
-pub(super) fn examine(scene: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
+pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
     let of_group = |group| {
-        let stopped = without_quorum(scene, group).or_else(|| standstill(scene, group));
-        let found = stopped.into_iter().chain(undeclared::examine(scene, group));
-        found.chain(outside(scene, group, admissions))
+        let stopped = without_quorum(status, group).or_else(|| standstill(status, group));
+        let found = stopped.into_iter().chain(undeclared::examine(status, group));
+        found.chain(outside(status, group, admissions))
     };
     // During a fork the other branch's nodes look like faulty ones, and the advice for those would do harm.
-    let unforked = scene.groups.iter().filter(|group| !group.forked);
+    let unforked = status.groups.iter().filter(|group| !group.forked);
     unforked.flat_map(of_group).collect()
 }
 
 /// Nodes that the manifests give a group whose chain does not list them.
 fn outside<'a>(
-    scene: &'a NamespaceStatus,
+    status: &'a NamespaceStatus,
     group: &'a GroupState,
     admissions: &'a [Admission],
 ) -> impl Iterator<Item = Finding> + 'a {
-    let program = scene.place.program();
-    let apply = scene.place.apply_command();
-    let declared = scene.members(group.id).filter(|(_, it)| it.declared);
+    let program = status.platform.program();
+    let apply = status.platform.apply_command();
+    let declared = status.members(group.id).filter(|(_, it)| it.declared);
     declared.filter_map(move |(node, member)| {
         let is_own = |it: &Admission| it.group == group.label() && it.node == node.name.as_str();
         let vote_in = format!("have the committee vote it in: {program} approvals lists the open votes");
@@ -49,7 +49,7 @@ fn outside<'a>(
 }
 
 /// If no node answers for the group, each has a finding of its own.
-fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
+fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let live = group.possible_voters;
     let needed = group.quorum;
     (group.height.is_some() && group.lacks_quorum()).then(|| {
@@ -57,9 +57,9 @@ fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding
             format!("group {}", group.id),
             Symptom::NoQuorum { live, needed },
             format!("{live} of {} sealers live, {needed} are needed", group.sealers.len()),
-            quorum_advice(scene, group),
+            quorum_advice(status, group),
         );
-        let mut hosts = scene.hosts(group.id);
+        let mut hosts = status.hosts(group.id);
         if hosts.any(|(node, member)| member.role == ChainRole::Sealer && !node.state.is_running()) {
             finding.mended_by(UP)
         } else {
@@ -69,8 +69,8 @@ fn without_quorum(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding
 }
 
 /// A group that stands still for a cause that does not show here, such as sealers elsewhere that do not reach each other.
-fn standstill(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let program = scene.place.program();
+fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
+    let program = status.platform.program();
     group.stands_still.then(|| {
         Finding::problem(
             format!("group {}", group.id),
@@ -79,25 +79,25 @@ fn standstill(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
                 "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow lines delay every round",
                 group.live.len(), group.sealers.len()
             ),
-            format!("ask the other agencies to run {program} doctor\n{}", quorum_advice(scene, group)),
+            format!("ask the other agencies to run {program} doctor\n{}", quorum_advice(status, group)),
         )
     })
 }
 
 /// The step that brings back each sealer that is down.
-fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
+fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     // Before the first block no vote can be lost, and there is nothing to recover.
-    let awaited = scene.members(group.id).filter(|(node, member)| {
+    let awaited = status.members(group.id).filter(|(node, member)| {
         group.height == Some(0) && member.role == ChainRole::Sealer && node.state == NodeHealth::Unreached
     });
     let awaited: Vec<_> = awaited.map(|(node, _)| node.name.as_str()).collect();
-    let sealers = scene.members(group.id).filter(|(node, member)| {
+    let sealers = status.members(group.id).filter(|(node, member)| {
         member.role == ChainRole::Sealer && (member.is_hosted() || node.state == NodeHealth::Suspended)
     });
     let steps = sealers.filter_map(|(node, member)| {
         let step = match member.height {
-            _ if node.state == NodeHealth::Suspended => &format!("is suspended: remove spec.suspend, then {}", scene.place.apply_command()),
-            _ if !node.state.is_running() => match scene.place {
+            _ if node.state == NodeHealth::Suspended => &format!("is suspended: remove spec.suspend, then {}", status.platform.apply_command()),
+            _ if !node.state.is_running() => match status.platform {
                 Platform::Machine => "is stopped: althing up starts it",
                 Platform::Cluster => "is stopped: see the finding about its pod",
             },
@@ -124,11 +124,11 @@ fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
     }
     steps += &format!(
         "If too many are permanently lost, the committee can recover the group with the others: {} recover",
-        scene.place.program()
+        status.platform.program()
     );
-    let mut hosts = scene.hosts(group.id);
+    let mut hosts = status.hosts(group.id);
     if hosts.any(|(_, member)| member.abstains || member.is_below_checkpoint()) {
-        let sealers = scene
+        let sealers = status
             .hosts(group.id)
             .filter(|(_, it)| it.role == ChainRole::Sealer && it.height.is_some());
         let sealers: Vec<_> = sealers.map(|(node, _)| node.name.as_str()).collect();
@@ -145,33 +145,33 @@ fn quorum_advice(scene: &NamespaceStatus, group: &GroupState) -> String {
 }
 
 /// Other agencies' sealers that own nodes do not see live, in groups that still make blocks. An own one has a finding of its own.
-pub(super) fn partners_down(scene: &NamespaceStatus) -> impl Iterator<Item = Finding> {
-    let running = scene
+pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
+    let running = status
         .groups
         .iter()
         .filter(|it| it.height.is_some() && matches!(it.verdict, Verdict::Well | Verdict::AtRisk));
     running.filter_map(|group| {
         let down = group.sealers.iter().filter(|id| !group.live.contains(id));
-        let down = down.filter_map(|id| match scene.node_by_id(id) {
+        let down = down.filter_map(|id| match status.node_by_id(id) {
             Some(node) if node.is_own => None,
             Some(node) => Some(format!("{} of {}", node.name, node.agency.as_ref()?)),
             None => Some(id.short()),
         });
         let nodes: Vec<_> = down.collect();
-        let place = format!("group {}", group.id);
+        let location = format!("group {}", group.id);
         let why = liveness(group);
         let advice = "call their agencies, and check the addresses and firewalls between you";
         match group.verdict {
             _ if nodes.is_empty() => None,
-            Verdict::AtRisk => Some(Finding::problem(place, Symptom::SealersDown { nodes }, why, advice)),
-            _ => Some(Finding::warning(place, Symptom::SealersDown { nodes }, why, advice)),
+            Verdict::AtRisk => Some(Finding::problem(location, Symptom::SealersDown { nodes }, why, advice)),
+            _ => Some(Finding::warning(location, Symptom::SealersDown { nodes }, why, advice)),
         }
     })
 }
 
 /// Groups that are too small to spare a sealer. The web console shows these as verdicts instead.
-pub(super) fn without_spare(scene: &NamespaceStatus) -> impl Iterator<Item = Finding> {
-    let small = scene
+pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
+    let small = status
         .groups
         .iter()
         .filter(|it| it.height.is_some() && it.verdict == Verdict::AtRisk && it.faults_tolerated == 0);
@@ -224,7 +224,7 @@ mod tests {
     use althing_operator::severity::Severity;
 
     use super::*;
-    use crate::testing::status::{node, scene};
+    use crate::testing::status::{node, status_of};
 
     #[test]
     fn sealer_below_its_checkpoint_is_not_said_to_have_lost_votes() {
@@ -235,11 +235,11 @@ mod tests {
             sealers: vec![].into(),
             recoveries: vec![],
         };
-        let mut scene = scene(vec![
+        let mut status = status_of(vec![
             node("a", Some(7), &["a"]).with(|it| it.history.trusted_checkpoint = Some(checkpoint)),
         ]);
-        scene.nodes[0].groups[0].abstains = true;
-        let advice = quorum_advice(&scene, &scene.groups[0]);
+        status.nodes[0].groups[0].abstains = true;
+        let advice = quorum_advice(&status, &status.groups[0]);
         assert!(
             advice.starts_with("a is below its checkpoint") && advice.contains("--restored"),
             "{advice}"
@@ -251,7 +251,7 @@ mod tests {
         let findings = |forked| {
             let first = node("a", Some(7), &["a", "b"]).with(|it| it.forked_at = forked);
             let nodes = vec![first, node("new", Some(0), &["a", "b"])];
-            let found = examine(&scene(nodes), &[]).into_iter();
+            let found = examine(&status_of(nodes), &[]).into_iter();
             found.map(|finding| finding.what).collect::<Vec<_>>()
         };
         assert_eq!(
@@ -264,10 +264,10 @@ mod tests {
     #[test]
     fn new_group_names_unreached_sealers_and_no_recovery() {
         let advice = |height| {
-            let mut scene = scene(vec![node("a", Some(height), &["a", "b"]), node("b", None, &[])]);
-            scene.nodes[0].groups[0].abstains = true;
-            scene.nodes[1].state = NodeHealth::Unreached;
-            quorum_advice(&scene, &scene.groups[0])
+            let mut status = status_of(vec![node("a", Some(height), &["a", "b"]), node("b", None, &[])]);
+            status.nodes[0].groups[0].abstains = true;
+            status.nodes[1].state = NodeHealth::Unreached;
+            quorum_advice(&status, &status.groups[0])
         };
         let new = advice(0);
         assert!(new.starts_with("not connected: b."), "{new}");
@@ -277,19 +277,19 @@ mod tests {
 
     #[test]
     fn sealers_elsewhere_are_not_said_to_be_down() {
-        assert_eq!(examine(&scene(vec![node("c", Some(7), &["a", "b"])]), &[]), []);
-        assert_eq!(examine(&scene(vec![node("c", None, &[])]), &[]), []);
+        assert_eq!(examine(&status_of(vec![node("c", Some(7), &["a", "b"])]), &[]), []);
+        assert_eq!(examine(&status_of(vec![node("c", None, &[])]), &[]), []);
     }
 
     #[test]
     fn removed_node_gets_the_advice_for_joining_when_invited() {
-        let scene = scene(vec![node("a", Some(7), &["a"]), node("b", Some(3), &["a", "b"])]);
+        let status = status_of(vec![node("a", Some(7), &["a"]), node("b", Some(3), &["a", "b"])]);
         for (group, words) in [("group-1", "vote it in"), ("group-2", "the role Free")] {
             let admission = Admission {
                 group: group.into(),
                 node: "b".into(),
             };
-            let found = examine(&scene, &[admission]);
+            let found = examine(&status, &[admission]);
             assert!(found[0].advice.contains(words), "{found:?}");
         }
     }
@@ -299,7 +299,7 @@ mod tests {
         let sealers = ["a", "b", "d", "e"];
         let with_live = |count: usize| {
             let own = node("a", Some(5), &sealers).with(|it| it.live = it.sealers[..count].iter().copied().collect());
-            partners_down(&scene(vec![own]))
+            partners_down(&status_of(vec![own]))
                 .map(|it| it.severity)
                 .collect::<Vec<_>>()
         };
@@ -308,7 +308,7 @@ mod tests {
 
     #[test]
     fn only_sealer_of_a_group_is_a_warning() {
-        assert_eq!(without_spare(&scene(vec![node("a", Some(5), &["a"])])).count(), 1);
+        assert_eq!(without_spare(&status_of(vec![node("a", Some(5), &["a"])])).count(), 1);
     }
 
     #[test]

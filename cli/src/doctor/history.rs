@@ -9,30 +9,30 @@ use super::symptom::Symptom;
 use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
 /// Returns the warnings about the checkpoints and archive nodes of every group.
-pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
+pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     let mut findings = vec![];
-    for group in scene.groups.iter().filter(|group| !group.forked) {
-        for (node, member) in running_members(scene, group) {
-            findings.extend(outdated_checkpoint(scene, group, node, member));
-            findings.extend(incomplete_archive(scene, node, member));
+    for group in status.groups.iter().filter(|group| !group.forked) {
+        for (node, member) in running_members(status, group) {
+            findings.extend(outdated_checkpoint(status, group, node, member));
+            findings.extend(incomplete_archive(status, node, member));
         }
-        findings.extend(missing_states(scene, group).or_else(|| lost_archive(scene, group)));
+        findings.extend(missing_states(status, group).or_else(|| lost_archive(status, group)));
     }
     findings
 }
 
 /// Returns the own sealers and observers that have opened the group's ledger.
 fn running_members<'a>(
-    scene: &'a NamespaceStatus,
+    status: &'a NamespaceStatus,
     group: &GroupState,
 ) -> impl Iterator<Item = (&'a NodeState, &'a MemberState)> {
-    scene
+    status
         .members(group.id)
         .filter(|(_, it)| it.history.is_some() && !it.is_outside())
 }
 
 fn outdated_checkpoint(
-    scene: &NamespaceStatus,
+    status: &NamespaceStatus,
     group: &GroupState,
     node: &NodeState,
     member: &MemberState,
@@ -42,7 +42,7 @@ fn outdated_checkpoint(
         None => (0, &group.genesis.as_ref()?.sealers),
     };
     let left = sealers.as_slice().iter().filter(|id| !group.sealers.contains(id));
-    let left: Vec<_> = left.map(|id| scene.node_label(id)).collect();
+    let left: Vec<_> = left.map(|id| status.node_label(id)).collect();
     // While all own nodes are below the checkpoint, the sealers that they report are the older ones.
     if left.is_empty() || group.height? <= height {
         return None;
@@ -51,20 +51,20 @@ fn outdated_checkpoint(
         "it trusts block {height}, whose sealers included {}; former sealers keep their keys, and could offer it a false chain if it loses its ledger",
         abridge_list(left.iter()).join(", ")
     );
-    let remedy = match scene.place {
+    let remedy = match status.platform {
         Platform::Machine => "bring the node in sync, or run althing up",
         Platform::Cluster => {
             "a new checkpoint reaches the pod within two minutes, if the operator runs and a node of the agency is in sync"
         }
     };
     let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/operations/checkpoints.md)");
-    let place = format!("{}, group {}", node.name, group.id);
-    Some(Finding::warning(place, Symptom::CheckpointOutdated, why, advice))
+    let location = format!("{}, group {}", node.name, group.id);
+    Some(Finding::warning(location, Symptom::CheckpointOutdated, why, advice))
 }
 
 /// Returns whether the manifests make an own node an archive node of this group.
-fn is_declared_archive(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> bool {
-    let Some(manifests) = scene.manifests.as_ref().filter(|_| node.is_own) else {
+fn is_declared_archive(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> bool {
+    let Some(manifests) = status.manifests.as_ref().filter(|_| node.is_own) else {
         return false;
     };
     let group = member.name.as_ref().and_then(|name| manifests.groups.get(name));
@@ -74,10 +74,10 @@ fn is_declared_archive(scene: &NamespaceStatus, node: &NodeState, member: &Membe
         .is_some_and(|node| is_archive(&node.spec, group.map(|it| &it.spec)))
 }
 
-fn incomplete_archive(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
+fn incomplete_archive(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let first = member
         .states_from()
-        .filter(|_| is_declared_archive(scene, node, member))?;
+        .filter(|_| is_declared_archive(status, node, member))?;
     Some(Finding::warning(
         format!("{}, group {}", node.name, member.group),
         Symptom::ArchiveIncomplete,
@@ -86,11 +86,11 @@ fn incomplete_archive(scene: &NamespaceStatus, node: &NodeState, member: &Member
     ))
 }
 
-fn missing_states(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let first = running_members(scene, group)
+fn missing_states(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
+    let first = running_members(status, group)
         .filter_map(|(_, it)| it.states_from())
         .min()?;
-    scene.nodes_with_all_states(group.id).is_empty().then(|| {
+    status.nodes_with_all_states(group.id).is_empty().then(|| {
         Finding::warning(
             format!("group {}", group.id),
             Symptom::OldStatesMissing,
@@ -101,12 +101,12 @@ fn missing_states(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding
 }
 
 /// Warns if no archive node is connected, although the manifests declare one or the group has had one.
-fn lost_archive(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    running_members(scene, group).next()?;
-    let mut absent = scene
+fn lost_archive(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
+    running_members(status, group).next()?;
+    let mut absent = status
         .members(group.id)
         .filter(|(_, it)| it.history.is_none() || it.is_outside());
-    let (what, dismissal) = match absent.find(|(node, member)| is_declared_archive(scene, node, member)) {
+    let (what, dismissal) = match absent.find(|(node, member)| is_declared_archive(status, node, member)) {
         Some((node, _)) => (format!("{} is down or not a member", node.name), String::new()),
         None if group.had_archive_node => (
             "its former archive nodes are disconnected, removed or ordinary nodes now".to_owned(),
@@ -114,7 +114,7 @@ fn lost_archive(scene: &NamespaceStatus, group: &GroupState) -> Option<Finding> 
         ),
         None => return None,
     };
-    scene.archive_nodes(group.id).is_empty().then(|| {
+    status.archive_nodes(group.id).is_empty().then(|| {
         Finding::warning(
             format!("group {}", group.id),
             Symptom::NoArchiveNode,
@@ -132,7 +132,7 @@ mod tests {
     use althing_types::{B256, Checkpoint, NodeId};
 
     use super::*;
-    use crate::testing::status::{TestNode, node, scene};
+    use crate::testing::status::{TestNode, node, status_of};
 
     const FORMER: NodeId = NodeId::new([0xaa; 64]);
 
@@ -140,8 +140,8 @@ mod tests {
         node(name, Some(90), &["node-0", "node-1"])
     }
 
-    fn symptoms(scene: &NamespaceStatus) -> Vec<Symptom> {
-        examine(scene).into_iter().map(|it| it.symptom).collect()
+    fn symptoms(status: &NamespaceStatus) -> Vec<Symptom> {
+        examine(status).into_iter().map(|it| it.symptom).collect()
     }
 
     #[test]
@@ -162,12 +162,12 @@ mod tests {
                 sealers: vec![sealer].into(),
                 recoveries: vec![],
             });
-            let mut scene = scene(vec![
+            let mut status = status_of(vec![
                 sealer("node-0").with(|it| it.history.trusted_checkpoint = checkpoint),
             ]);
-            scene.groups[0].genesis = Some(Arc::clone(&genesis));
+            status.groups[0].genesis = Some(Arc::clone(&genesis));
             assert_eq!(
-                symptoms(&scene),
+                symptoms(&status),
                 Vec::from_iter(is_outdated.then_some(Symptom::CheckpointOutdated)),
                 "{trusted:?}"
             );
@@ -176,10 +176,10 @@ mod tests {
 
     #[test]
     fn undeclared_archive_node_is_missed_if_the_status_remembers_it() {
-        let mut scene = scene(vec![sealer("node-1")]);
-        assert_eq!(symptoms(&scene), []);
-        scene.groups[0].had_archive_node = true;
-        assert_eq!(symptoms(&scene), [Symptom::NoArchiveNode]);
+        let mut status = status_of(vec![sealer("node-1")]);
+        assert_eq!(symptoms(&status), []);
+        status.groups[0].had_archive_node = true;
+        assert_eq!(symptoms(&status), [Symptom::NoArchiveNode]);
     }
 
     #[test]
@@ -209,9 +209,9 @@ mod tests {
                 Some(Symptom::ArchiveIncomplete),
             ),
         ] {
-            let mut scene = scene(nodes);
-            scene.manifests = Some(Arc::new(manifests.clone()));
-            assert_eq!(symptoms(&scene), Vec::from_iter(expected));
+            let mut status = status_of(nodes);
+            status.manifests = Some(Arc::new(manifests.clone()));
+            assert_eq!(symptoms(&status), Vec::from_iter(expected));
         }
     }
 }

@@ -36,29 +36,29 @@ const CONCURRENCY: usize = 16;
 pub(crate) async fn examine(
     backend: &dyn Backend,
     observation: &Observation,
-    scene: &NamespaceStatus,
+    status: &NamespaceStatus,
 ) -> anyhow::Result<Vec<Finding>> {
-    let mut findings = group::examine(scene, &group::admissions(&observation.statuses));
-    let nodes: Vec<_> = scene
+    let mut findings = group::examine(status, &group::admissions(&observation.statuses));
+    let nodes: Vec<_> = status
         .own_nodes()
-        .map(|node| examine_node(backend, observation, scene, node))
+        .map(|node| examine_node(backend, observation, status, node))
         .collect();
     findings.extend(stream::iter(nodes).buffered(CONCURRENCY).concat().await);
-    findings.extend(group::partners_down(scene));
-    findings.extend(store::examine(scene));
-    findings.extend(backup::examine(scene));
-    findings.extend(history::examine(scene));
-    findings.extend(encryption::examine(scene));
-    findings.extend(bridge::examine(scene));
-    findings.extend(group::without_spare(scene));
-    if scene.place == Platform::Cluster {
+    findings.extend(group::partners_down(status));
+    findings.extend(store::examine(status));
+    findings.extend(backup::examine(status));
+    findings.extend(history::examine(status));
+    findings.extend(encryption::examine(status));
+    findings.extend(bridge::examine(status));
+    findings.extend(group::without_spare(status));
+    if status.platform == Platform::Cluster {
         for finding in &mut findings {
-            finding.location = format!("{} {}", scene.namespace, finding.location);
+            finding.location = format!("{} {}", status.namespace, finding.location);
             // The operator does by itself what this command does on a machine.
             finding.commands.retain(|command| command != UP);
         }
     }
-    let of_platform = backend.examine(observation, scene, &findings).await?;
+    let of_platform = backend.examine(observation, status, &findings).await?;
     findings.extend(of_platform);
     findings.sort_by_key(|finding| finding.severity);
     Ok(findings)
@@ -67,7 +67,7 @@ pub(crate) async fn examine(
 async fn examine_node(
     backend: &dyn Backend,
     observation: &Observation,
-    scene: &NamespaceStatus,
+    status: &NamespaceStatus,
     node: &NodeState,
 ) -> Vec<Finding> {
     let metrics = observation.answers.get(&node.name).map_or(&[][..], |it| &it.samples);
@@ -77,7 +77,7 @@ async fn examine_node(
         _ => backend.log(&node.name).await.unwrap_or_default(),
     };
     node::examine(&node::NodeEvidence {
-        scene,
+        status,
         node,
         metrics,
         log: &log,
@@ -112,7 +112,7 @@ mod tests {
         let samples = &mut seen.answers.get_mut("a").unwrap().samples;
         samples.extend(crate::metrics::sample("althing_group_halted{group=\"1\"} 1"));
         for platform in [Platform::Machine, Platform::Cluster] {
-            seen.place = platform;
+            seen.platform = platform;
             let found = examine(&FakeBackend::default(), &seen, &NamespaceStatus::of(&seen))
                 .await
                 .unwrap();

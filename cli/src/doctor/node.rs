@@ -20,7 +20,7 @@ const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 
 /// The input of the checks of one node.
 pub(super) struct NodeEvidence<'a> {
-    pub scene: &'a NamespaceStatus,
+    pub status: &'a NamespaceStatus,
     pub node: &'a NodeState,
     pub metrics: &'a [Sample],
     /// The end of the node's log; empty if it cannot be read.
@@ -46,7 +46,7 @@ pub(super) fn examine(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
 /// Reports a node that responds but is not ready. A halted or forked group has a more specific finding instead.
 fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
     let NodeEvidence {
-        scene, node, metrics, ..
+        status, node, metrics, ..
     } = evidence;
     let mut alarms = named(metrics, HALTED).chain(named(metrics, FORK));
     let why = match node.not_ready.as_deref()? {
@@ -54,7 +54,7 @@ fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
         "" => "its /readyz gives no reason".to_owned(),
         reason => format!("its /readyz says: {reason}"),
     };
-    let advice = if scene.groups.iter().any(|group| reaches_no_quorum(node, group)) {
+    let advice = if status.groups.iter().any(|group| reaches_no_quorum(node, group)) {
         "start the sealers that are not connected, or check the addresses and firewalls between them and this node"
     } else {
         "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise. \
@@ -104,7 +104,7 @@ fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Fi
 }
 
 fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
-    let apply = evidence.scene.place.apply_command();
+    let apply = evidence.status.platform.apply_command();
     let halted = named(evidence.metrics, HALTED).filter(|sample| sample.value > 0.0);
     // The finding about its store says more.
     let has_fault = |group: &str| {
@@ -115,7 +115,7 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
         let group = sample.label("group");
         let why = last_alarm(evidence, "group_halted", group);
         let node = evidence.node;
-        let restart = match (evidence.scene.place, node.pid) {
+        let restart = match (evidence.status.platform, node.pid) {
             (Platform::Cluster, _) => format!("run kubectl -n {} delete pod {}-0", node.namespace, node.name),
             (Platform::Machine, Some(pid)) => format!("stop the node (kill {pid}) and run althing up"),
             (Platform::Machine, None) => "run althing up".to_owned(),
@@ -129,9 +129,9 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
             Some(HaltCause::KeyUnavailable) => format!("correct the Secret of spec.encryption and run {apply}, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are"),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
-            Some(HaltCause::StoreRefused) => store::refused(evidence.scene.place),
-            Some(HaltCause::Fenced) => store::fenced(evidence.scene.place, node, group),
-            _ if evidence.scene.place == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups go on. If the data are damaged, see docs/operations/lost.md"),
+            Some(HaltCause::StoreRefused) => store::refused(evidence.status.platform),
+            Some(HaltCause::Fenced) => store::fenced(evidence.status.platform, node, group),
+            _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups go on. If the data are damaged, see docs/operations/lost.md"),
             Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };
         Finding::problem(format!("{}, group {group}", evidence.node.name), Symptom::Halted, why, advice)
@@ -150,7 +150,7 @@ fn last_alarm(evidence: &NodeEvidence<'_>, alarm: &str, group: &str) -> String {
 
 /// A recovery that changes nothing on this node.
 fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
-    let program = evidence.scene.place.program();
+    let program = evidence.status.platform.program();
     let refused = named(evidence.metrics, RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);
     let found = refused.map(|sample| {
         let group = sample.label("group");
@@ -225,11 +225,11 @@ fn reload_failed(node: &str, metrics: &[Sample]) -> Option<Finding> {
 mod tests {
     use super::*;
     use crate::metrics::sample;
-    use crate::testing::status::{id, node, scene};
+    use crate::testing::status::{id, node, status_of};
 
     /// A running node with the given log and metrics.
     struct NodeFixture {
-        scene: NamespaceStatus,
+        status: NamespaceStatus,
         metrics: Vec<Sample>,
         log: String,
     }
@@ -237,7 +237,7 @@ mod tests {
     impl NodeFixture {
         fn new(log: &str, metrics: &[&str]) -> Self {
             Self {
-                scene: scene(vec![node("node-0", Some(7), &["node-0", "node-1"])]),
+                status: status_of(vec![node("node-0", Some(7), &["node-0", "node-1"])]),
                 metrics: metrics.iter().filter_map(|line| sample(line)).collect(),
                 log: log.to_owned(),
             }
@@ -245,8 +245,8 @@ mod tests {
 
         fn evidence(&self) -> NodeEvidence<'_> {
             NodeEvidence {
-                scene: &self.scene,
-                node: &self.scene.nodes[0],
+                status: &self.status,
+                node: &self.status.nodes[0],
                 metrics: &self.metrics,
                 log: &self.log,
             }
@@ -261,8 +261,8 @@ mod tests {
     fn advice_for_an_unready_node_follows_its_connections_and_not_its_words() {
         let mut case = NodeFixture::new("", &[]);
         let reason = "it is at block 8 of 1184 (docs/operations/pruning.md)";
-        case.scene.nodes[0].not_ready = Some(reason.to_owned());
-        case.scene.nodes[0].groups[0].message = Some(reason.to_owned());
+        case.status.nodes[0].not_ready = Some(reason.to_owned());
+        case.status.nodes[0].groups[0].message = Some(reason.to_owned());
         assert!(
             not_ready(&case.evidence())
                 .unwrap()
@@ -270,7 +270,7 @@ mod tests {
                 .starts_with("start the sealers")
         );
 
-        case.scene.nodes[0].peers = Some([id("node-1")].into());
+        case.status.nodes[0].peers = Some([id("node-1")].into());
         let finding = not_ready(&case.evidence()).unwrap();
         assert!(
             finding.why.ends_with(reason) && finding.advice.contains("must rise"),

@@ -12,8 +12,8 @@ use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeSta
 
 pub(super) const UNAVAILABLE: &str = "bring the database server back, give it room, or correct its address in the Secret; the group then goes on by itself. Keep the node's data";
 
-pub(super) fn refused(place: Platform) -> String {
-    let arrives = match place {
+pub(super) fn refused(platform: Platform) -> String {
+    let arrives = match platform {
         Platform::Machine => "althing up passes a changed Secret on",
         Platform::Cluster => "a changed Secret takes up to two minutes to reach the pod",
     };
@@ -48,19 +48,19 @@ pub(super) const fn is_fault(store: &StoreStatus) -> bool {
 }
 
 /// The findings about each store, and about servers that can stop a group.
-pub(crate) fn examine(scene: &NamespaceStatus) -> Vec<Finding> {
-    let members = scene
+pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
+    let members = status
         .nodes
         .iter()
         .flat_map(|node| node.groups.iter().map(move |member| (node, member)));
-    let of_members = members.filter_map(|(node, member)| of_member(scene, node, member));
-    let shared = scene.groups.iter().flat_map(|group| shared(scene, group));
+    let of_members = members.filter_map(|(node, member)| of_member(status, node, member));
+    let shared = status.groups.iter().flat_map(|group| shared(status, group));
     of_members.chain(shared).collect()
 }
 
-fn of_member(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
+fn of_member(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let store = member.store.as_ref()?;
-    let place = format!("{}, group {}", node.name, member.group);
+    let location = format!("{}, group {}", node.name, member.group);
     let mut why = format!("{} at {}", store.engine, store.address);
     why.extend(store.percent.map(|percent| format!(": {percent} % are copied")));
     why.extend(store.message.as_ref().map(|message| format!(": {message}")));
@@ -69,33 +69,33 @@ fn of_member(scene: &NamespaceStatus, node: &NodeState, member: &MemberState) ->
     let keep_both = "wait, and keep the node's data, the database and spec.storage.connection; the group starts when the ledger is copied";
     Some(match store.state {
         StoreState::Ready | StoreState::MovedOut => return None,
-        StoreState::Unreachable => Finding::problem(place, Symptom::StoreUnavailable, why, UNAVAILABLE),
-        StoreState::Refused => Finding::problem(place, Symptom::StoreRefused, why, refused(scene.place)),
+        StoreState::Unreachable => Finding::problem(location, Symptom::StoreUnavailable, why, UNAVAILABLE),
+        StoreState::Refused => Finding::problem(location, Symptom::StoreRefused, why, refused(status.platform)),
         StoreState::Fenced => {
-            let advice = fenced(scene.place, node, member.group);
-            Finding::problem(place, Symptom::Fenced, why, advice)
+            let advice = fenced(status.platform, node, member.group);
+            Finding::problem(location, Symptom::Fenced, why, advice)
         }
         StoreState::Slow => Finding::warning(
-            place,
+            location,
             Symptom::StoreSlow,
             why,
             "every vote and block waits for it: check the server's disks, its standbys and the line to it",
         ),
         StoreState::TakingOver => Finding::warning(
-            place,
+            location,
             Symptom::TakingOver,
             why,
             "wait: the group starts when that is done",
         ),
-        StoreState::MovingIn => Finding::warning(place, Symptom::MovingIn, why, keep_both),
-        StoreState::MovingOut => Finding::warning(place, Symptom::MovingOut, why, keep_both),
+        StoreState::MovingIn => Finding::warning(location, Symptom::MovingIn, why, keep_both),
+        StoreState::MovingOut => Finding::warning(location, Symptom::MovingOut, why, keep_both),
     })
 }
 
 /// The servers with more sealers than the group can lose. In a group that tolerates no fault, one sealer has to be somewhere.
-fn shared(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
+fn shared(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
     let mut servers: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (node, member) in scene.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer) {
+    for (node, member) in status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer) {
         let store = member.store.as_ref().filter(|it| it.state != StoreState::MovedOut);
         if let Some(server) = store.and_then(|store| store.server_id.as_ref()) {
             servers.entry(server).or_default().push(node.name.as_str());

@@ -5,11 +5,11 @@ use super::symptom::Symptom;
 use crate::status::{ChainRole, GroupState, MemberHealth, NamespaceStatus};
 
 /// Nodes that run the group without a manifest, and nodes that its chain lists and that do not run it.
-pub(super) fn examine(scene: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
-    let program = scene.place.program();
-    let apply = scene.place.apply_command();
+pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
+    let program = status.platform.program();
+    let apply = status.platform.apply_command();
     let id = group.id;
-    let unnamed = scene
+    let unnamed = status
         .hosts(id)
         .filter(|(_, it)| !it.declared && it.height.is_some() && !it.is_outside());
     let unnamed: Vec<_> = unnamed.map(|(node, _)| node.name.to_string()).collect();
@@ -27,7 +27,7 @@ pub(super) fn examine(scene: &NamespaceStatus, group: &GroupState) -> Vec<Findin
             },
         )
     });
-    let lacking = scene.members(id).filter(|(_, it)| {
+    let lacking = status.members(id).filter(|(_, it)| {
         it.health == MemberHealth::NotRunning
             && !it.is_hosted()
             && matches!(it.role, ChainRole::Sealer | ChainRole::Observer)

@@ -177,7 +177,7 @@ pub(super) fn add_agency(
 }
 
 /// On a cluster each node has a load balancer of its own; on a machine, the next port.
-fn p2p(advertise: &str, node: &NodeName, index: usize, (place, first_port): Ground) -> anyhow::Result<Value> {
+fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): Ground) -> anyhow::Result<Value> {
     let (host, port) = match advertise.rsplit_once(':').filter(|_| !advertise.ends_with(']')) {
         Some((host, port)) => {
             let port = port.parse::<u16>();
@@ -190,7 +190,7 @@ fn p2p(advertise: &str, node: &NodeName, index: usize, (place, first_port): Grou
     };
     let address = |port: usize| format!("{}:{port}", host.replace("{node}", node.as_str()));
     let port = usize::from(port);
-    Ok(match place {
+    Ok(match platform {
         Platform::Machine => {
             let listen = if host.starts_with('[') { "::" } else { "0.0.0.0" };
             json!({"listen": listen, "port": port + index, "advertise": address(port + index)})

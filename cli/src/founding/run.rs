@@ -433,7 +433,7 @@ impl Session<'_> {
 
     /// Casts the own votes that are missing, and returns the seats that have yet to vote.
     async fn vote(&self, agency: &AgencyName, requests: &approve::Requests) -> anyhow::Result<Vec<String>> {
-        let lookout = StatusClient::new(Arc::clone(self.backend));
+        let client = StatusClient::new(Arc::clone(self.backend));
         let started = Instant::now();
         let is_asked = |it: &&Approval| {
             let is_subject =
@@ -441,17 +441,17 @@ impl Session<'_> {
             it.group.as_str() == requests.group && it.declared && is_subject
         };
         loop {
-            let scene = lookout.glance().await?;
+            let status = client.fetch().await?;
             let is_it = |name: &GroupName| name.as_str() == requests.group;
-            let group = scene.groups.iter().find(|it| it.name.as_ref().is_some_and(is_it));
-            let open = || scene.approvals.iter().filter(is_asked);
+            let group = status.groups.iter().find(|it| it.name.as_ref().is_some_and(is_it));
+            let open = || status.approvals.iter().filter(is_asked);
             let why = match open().find_map(|it| Some((it, it.may_vote.first()?))) {
                 _ if group.is_none_or(|it| it.chain.is_none()) => {
                     format!("no node gives the state of {}", requests.group)
                 }
                 None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
                 // The operator may cast the same vote at this moment, so a failure is looked at again.
-                Some((approval, voter)) => match vote::cast(&lookout, &scene, approval, voter, false).await {
+                Some((approval, voter)) => match vote::cast(&client, &status, approval, voter, false).await {
                     Ok(_) if started.elapsed() < self.timeout => continue,
                     Ok(_) => format!("the vote on {} is the last that was cast", approval.subject),
                     Err(error) => describe_error(&error),

@@ -3,8 +3,8 @@
 
 use crate::status::Platform;
 
-pub(super) const fn of(place: Platform) -> &'static [&'static str] {
-    match place {
+pub(super) const fn of(platform: Platform) -> &'static [&'static str] {
+    match platform {
         Platform::Machine => MACHINE,
         Platform::Cluster => CLUSTER,
     }

@@ -21,8 +21,8 @@ const COMPLETE: &str = "__complete";
 const FIRST_EXAMPLES: usize = 3;
 
 /// Parses the arguments of the process. Like `--help`, the commands `completion` and `man` are answered here, and end the process.
-pub fn parse<P: Parser>(place: Platform) -> P {
-    let mut program = documented(P::command(), place);
+pub fn parse<P: Parser>(platform: Platform) -> P {
+    let mut program = documented(P::command(), platform);
     let arguments: Vec<OsString> = std::env::args_os().collect();
     if let [_, first, words @ ..] = arguments.as_slice()
         && first == COMPLETE
@@ -32,8 +32,8 @@ pub fn parse<P: Parser>(place: Platform) -> P {
     }
     let matches = program.clone().get_matches_from(arguments);
     match matches.subcommand() {
-        Some(("completion", matches)) => end(completion(as_file(program, place), matches)),
-        Some(("man", matches)) => end(man(as_file(program, place), matches)),
+        Some(("completion", matches)) => end(completion(as_file(program, platform), matches)),
+        Some(("man", matches)) => end(man(as_file(program, platform), matches)),
         _ => P::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut program).exit()),
     }
 }
@@ -46,8 +46,8 @@ fn end(outcome: anyhow::Result<()>) -> ! {
 }
 
 /// The program under the name of its file, which shells and `man` know it by.
-fn as_file(program: Command, place: Platform) -> Command {
-    let name = match place {
+fn as_file(program: Command, platform: Platform) -> Command {
+    let name = match platform {
         Platform::Machine => "althing",
         Platform::Cluster => "kubectl-althing",
     };
@@ -91,37 +91,37 @@ fn candidates(mut program: Command, words: &[String]) -> String {
 }
 
 /// The program with `completion` and `man`, and with examples in the help of each command.
-fn documented(program: Command, place: Platform) -> Command {
+fn documented(program: Command, platform: Platform) -> Command {
     let shell = Arg::new("SHELL").required(true).value_parser(value_parser!(Shell));
     let folder = Arg::new("DIR").required(true).value_parser(value_parser!(PathBuf));
     let completion =
         Command::new("completion").about("Print the script that completes commands and options in a shell");
     let man = Command::new("man").about("Write a man page for each command into a folder");
     let program = program.subcommands([completion.arg(shell), man.arg(folder)]);
-    with_examples(program, place, "")
+    with_examples(program, platform, "")
 }
 
 /// `path` is the words that lead to the command, each followed by a space.
-fn with_examples(command: Command, place: Platform, path: &str) -> Command {
+fn with_examples(command: Command, platform: Platform, path: &str) -> Command {
     let count = if path.is_empty() { FIRST_EXAMPLES } else { usize::MAX };
-    let lines = examples_of(place, path).take(count);
-    let lines: String = lines.map(|line| format!("\n  {} {line}", place.program())).collect();
+    let lines = examples_of(platform, path).take(count);
+    let lines: String = lines.map(|line| format!("\n  {} {line}", platform.program())).collect();
     let rest = command.get_after_help().map(|text| format!("\n\n{text}"));
     let command = command.after_help(format!("Examples:{lines}{}", rest.unwrap_or_default()));
     command.mut_subcommands(|it| {
         let path = format!("{path}{} ", it.get_name());
-        with_examples(it, place, &path)
+        with_examples(it, platform, &path)
     })
 }
 
-fn examples_of(place: Platform, path: &str) -> impl Iterator<Item = &'static str> {
-    let all = examples::of(place).iter().copied();
+fn examples_of(platform: Platform, path: &str) -> impl Iterator<Item = &'static str> {
+    let all = examples::of(platform).iter().copied();
     all.filter(move |line| format!("{line} ").starts_with(path))
 }
 
 /// The commands of a program that have no example, and the examples that it would refuse. Its tests expect none.
-pub fn faults<P: Parser>(place: Platform) -> Vec<String> {
-    let program = documented(P::command(), place);
+pub fn faults<P: Parser>(platform: Platform) -> Vec<String> {
+    let program = documented(P::command(), platform);
     let mut faults = vec![];
     let mut open = vec![(String::new(), &program)];
     while let Some((path, command)) = open.pop() {
@@ -134,12 +134,12 @@ pub fn faults<P: Parser>(place: Platform) -> Vec<String> {
             continue;
         }
         faults.extend(
-            examples_of(place, &path)
+            examples_of(platform, &path)
                 .next()
                 .is_none()
                 .then(|| format!("{path}has no example")),
         );
-        for line in examples_of(place, &path) {
+        for line in examples_of(platform, &path) {
             let words = shlex::split(&format!("program {line}")).unwrap_or_default().into_iter();
             let refused = program
                 .clone()

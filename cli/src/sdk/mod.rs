@@ -82,15 +82,15 @@ impl SdkFolder {
         })
     }
 
-    /// The files to write to a `place` that holds `found`, and that applications see at `path`. Refuses a place with files of these names
+    /// The files to write to a `destination` that holds `found`, and that applications see at `path`. Refuses a place with files of these names
     /// from anybody else. A configuration that a person has edited is left out.
-    pub fn changes(&self, place: &str, path: &str, found: &Files) -> anyhow::Result<Files> {
+    pub fn changes(&self, destination: &str, path: &str, found: &Files) -> anyhow::Result<Files> {
         let config = found.get(sdk::CONFIG);
         let is_own = config.is_some_and(|text| text.starts_with(&sdk::heading(&self.agency)));
         let taken: Vec<_> = FILES.into_iter().filter(|file| found.contains_key(*file)).collect();
         ensure!(
             is_own || taken.is_empty(),
-            "{place} holds {}, which this command did not write for {}; nothing was changed. Choose another place",
+            "{destination} holds {}, which this command did not write for {}; nothing was changed. Choose another place",
             taken.join(", "),
             self.agency
         );
@@ -127,7 +127,7 @@ impl SdkFolder {
     }
 
     /// Prints where the folder is and what to do next. `steps` are lines that come before the SDK is started.
-    pub fn report(&self, place: &str, path: &str, steps: &str, format: Format) -> anyhow::Result<()> {
+    pub fn report(&self, destination: &str, path: &str, steps: &str, format: Format) -> anyhow::Result<()> {
         let Self {
             agency,
             peers,
@@ -141,7 +141,7 @@ impl SdkFolder {
                 "agency": agency, "config": config, "peers": peers, "publicKey": public_key, "notAfter": not_after,
             })),
             Format::Table => output::text(&format!(
-                "{place} has the SDK files of {agency}, with a private key.\n\
+                "{destination} has the SDK files of {agency}, with a private key.\n\
                  nodes       {}\n\
                  valid until {}; run this command again before then\n\
                  public key  {public_key} (for sdk_allowlist)\n\n\
@@ -192,8 +192,8 @@ mod tests {
 
     #[test]
     fn own_folder_is_renewed_and_an_edited_config_stays() {
-        let place = tempfile::tempdir().unwrap();
-        let out = place.path().join("sdk");
+        let destination = tempfile::tempdir().unwrap();
+        let out = destination.path().join("sdk");
         for text in ["first", "second"] {
             folder("a", text).write(&out, Format::Json).unwrap();
             let found = read(&out).unwrap();
@@ -228,14 +228,17 @@ mod tests {
         let fisco = tempfile::tempdir().unwrap();
         folder("ab", "of ab").write(other.path(), Format::Json).unwrap();
         fs::write(fisco.path().join(sdk::KEY), [0xff]).unwrap();
-        for place in [other.path(), fisco.path()] {
-            let before = read(place).unwrap();
-            let refusal = folder("a", "of a").write(place, Format::Json).unwrap_err().to_string();
+        for destination in [other.path(), fisco.path()] {
+            let before = read(destination).unwrap();
+            let refusal = folder("a", "of a")
+                .write(destination, Format::Json)
+                .unwrap_err()
+                .to_string();
             assert!(
                 refusal.contains("sdk.key, which this command did not write for a"),
                 "{refusal}"
             );
-            assert_eq!(read(place).unwrap(), before);
+            assert_eq!(read(destination).unwrap(), before);
         }
     }
 }

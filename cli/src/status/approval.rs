@@ -65,7 +65,7 @@ pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut
         let status = observation.status(&ObjectRef::Group(name.clone()));
         let changes = status.iter().flat_map(|status| &status.facts.changes);
         // On this machine a status is as old as the last `up`.
-        let changes = changes.filter(|_| observation.place == super::Platform::Cluster);
+        let changes = changes.filter(|_| observation.platform == super::Platform::Cluster);
         return changes.filter_map(|change| recorded(name, group, change)).collect();
     };
     let index = &observation.index;

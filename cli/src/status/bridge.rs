@@ -1,4 +1,4 @@
-//! The bridges of a scene, from the reports of the own agents. Nothing here asks a foreign chain, so its URLs are never known. Pure.
+//! The bridges of a status, from the reports of the own agents. Nothing here asks a foreign chain, so its URLs are never known. Pure.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -77,7 +77,7 @@ pub struct SignerState {
     pub problems: Vec<Problem>,
     /// The reason why an own agent gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub silence: Option<Unreachable>,
+    pub unreachable: Option<Unreachable>,
     /// The operator's words about an agent that cannot be asked from here.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -238,7 +238,7 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
     let recorded = status.and_then(|it| it.facts.signers.iter().find(|it| it.agency == agency.as_str()));
     let agent = observation.agents.get(&AgentName::new(bridge.clone(), agency.clone()));
     let report = agent.map(|it| it.report.as_ref());
-    let is_hidden = report.is_some_and(|it| it.is_err_and(|silence| !silence.is_conclusive()));
+    let is_hidden = report.is_some_and(|it| it.is_err_and(|unreachable| !unreachable.is_conclusive()));
     let reason = recorded.and_then(|it| it.reason.as_deref());
     let state = match report {
         None if is_external => AgentHealth::External,
@@ -268,7 +268,7 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
         agency,
         state,
         problems: answered.iter().flat_map(|it| &it.problems).map(escaped).collect(),
-        silence: report.and_then(|it| it.err().cloned()),
+        unreachable: report.and_then(|it| it.err().cloned()),
         message: message.map(sentence),
         log: agent.and_then(|it| it.log.clone()),
     }
@@ -314,8 +314,8 @@ mod tests {
 
     #[test]
     fn texts_of_contracts_and_endpoints_are_escaped() {
-        let scene = bridge_status([Some(&[Cause::NoGas]); 3]);
-        let bridge = &scene.bridges[0];
+        let status = bridge_status([Some(&[Cause::NoGas]); 3]);
+        let bridge = &status.bridges[0];
         assert_eq!(bridge.token.as_ref().unwrap().symbol, "R\\u202eC");
         assert_eq!(bridge.signers[0].problems[0].message, "it \\u001bsays");
     }

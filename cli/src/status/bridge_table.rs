@@ -44,9 +44,9 @@ mod tests {
 
     #[test]
     fn row_counts_the_agents_that_work() {
-        let scene = bridge_status([Some(&[]), Some(&[]), None]);
-        let text = text(scene.bridges.iter().map(|it| ("rlc".to_owned(), it)), 80, Painter::OFF);
+        let status = bridge_status([Some(&[]), Some(&[]), None]);
+        let text = text(status.bridges.iter().map(|it| ("rlc".to_owned(), it)), 80, Painter::OFF);
         assert!(text.contains("rlc     2 of 3  2 of 3     0 R"), "{text}");
-        assert!(text.ends_with("an agent fails\n") && !scene.bridges[0].is_ready());
+        assert!(text.ends_with("an agent fails\n") && !status.bridges[0].is_ready());
     }
 }

@@ -45,7 +45,7 @@ impl NamespaceStatus {
             .flat_map(|it| approval::of_group(observation, it, &mut gaps));
         Self {
             namespace: observation.index.namespace.clone(),
-            place: observation.place,
+            platform: observation.platform,
             edition: observation.edition,
             agencies: observation.agencies(&groups),
             bridges: bridge::all(observation),
@@ -212,7 +212,7 @@ impl Observation {
                 None if self.reports().next().is_some() => NodeHealth::Unreached,
                 None => NodeHealth::Unknown,
             },
-            silence: answer.and_then(|answer| answer.report.as_ref().err().cloned()),
+            unreachable: answer.and_then(|answer| answer.report.as_ref().err().cloned()),
             not_ready: own.and_then(|own| Some(self.with_names(own.not_ready.as_ref()?))),
             version: report.map(|report| report.version.clone()),
             image: facts.and_then(|facts| facts.image.clone()),
@@ -342,7 +342,7 @@ impl Observation {
             _ if group.forked || group.stands_still || group.lacks_quorum() => Verdict::StandsStill,
             live if live > group.quorum => Verdict::Well,
             live if live == group.quorum => Verdict::AtRisk,
-            _ if self.place == Platform::Cluster && group.height.is_none() => {
+            _ if self.platform == Platform::Cluster && group.height.is_none() => {
                 match recorded_verdict(self.group_status(id)) {
                     Verdict::Well | Verdict::AtRisk if is_doubtful => Verdict::Unknown,
                     recorded => recorded,

@@ -31,7 +31,7 @@ struct Diagnosis {
     findings: Vec<Finding>,
 }
 
-/// The parts of a scene whose change calls for a new diagnosis.
+/// The parts of a status whose change calls for a new diagnosis.
 #[derive(PartialEq, Eq)]
 struct States {
     nodes: Vec<(NodeHealth, bool)>,
@@ -41,13 +41,17 @@ struct States {
 }
 
 impl States {
-    fn of(scene: &NamespaceStatus) -> Self {
-        let members = scene.nodes.iter().flat_map(|node| &node.groups);
+    fn of(status: &NamespaceStatus) -> Self {
+        let members = status.nodes.iter().flat_map(|node| &node.groups);
         Self {
-            nodes: scene.nodes.iter().map(|it| (it.state, it.silence.is_some())).collect(),
+            nodes: status
+                .nodes
+                .iter()
+                .map(|it| (it.state, it.unreachable.is_some()))
+                .collect(),
             members: members.map(|it| (it.role, it.health)).collect(),
-            groups: scene.groups.iter().map(|it| (it.verdict, it.live.len())).collect(),
-            bridges: doctor::bridge::examine(scene),
+            groups: status.groups.iter().map(|it| (it.verdict, it.live.len())).collect(),
+            bridges: doctor::bridge::examine(status),
         }
     }
 }
@@ -71,19 +75,19 @@ impl StatusClient {
         &*self.backend
     }
 
-    /// The scene with its findings. Nodes that do not answer are part of it; an error means that the namespace itself cannot be read.
-    pub async fn look(&self) -> anyhow::Result<NamespaceStatus> {
+    /// The status with its findings. Nodes that do not answer are part of it; an error means that the namespace itself cannot be read.
+    pub async fn diagnose(&self) -> anyhow::Result<NamespaceStatus> {
         let observation = self.observe().await?;
-        let mut scene = NamespaceStatus::of(&observation);
-        let states = States::of(&scene);
+        let mut status = NamespaceStatus::of(&observation);
+        let states = States::of(&status);
         let diagnosis = || self.diagnosis.lock().unwrap_or_else(PoisonError::into_inner);
         let is_current = |kept: &&Diagnosis| kept.of == states && kept.at.elapsed() < DIAGNOSIS_AGE_MAX;
         let kept = diagnosis().as_ref().filter(is_current).map(|it| it.findings.clone());
-        scene.findings = match kept {
+        status.findings = match kept {
             Some(findings) => findings,
             None => {
-                let mut findings = doctor::examine(self.backend(), &observation, &scene).await?;
-                // A scene has these as verdicts.
+                let mut findings = doctor::examine(self.backend(), &observation, &status).await?;
+                // A status has these as verdicts.
                 findings.retain(|finding| finding.symptom != Symptom::NoSpareSealer);
                 *diagnosis() = Some(Diagnosis {
                     at: Instant::now(),
@@ -93,17 +97,17 @@ impl StatusClient {
                 findings
             }
         };
-        Ok(scene)
+        Ok(status)
     }
 
-    /// The scene without findings.
-    pub async fn glance(&self) -> anyhow::Result<NamespaceStatus> {
+    /// The status without findings.
+    pub async fn fetch(&self) -> anyhow::Result<NamespaceStatus> {
         Ok(NamespaceStatus::of(&self.observe().await?))
     }
 
     /// Fetches the statuses of several namespaces concurrently.
     pub async fn fetch_all(clients: &[Self]) -> anyhow::Result<Vec<NamespaceStatus>> {
-        try_join_all(clients.iter().map(Self::glance)).await
+        try_join_all(clients.iter().map(Self::fetch)).await
     }
 
     /// Observes the namespace, and adds each group's governance state.
@@ -144,11 +148,11 @@ impl StatusClient {
         answer.map_err(|_| anyhow!("no answer within {} s", patience.as_secs()))?
     }
 
-    /// Posts a request or batch to the member of a group that the scene names as its source, and returns the whole response.
+    /// Posts a request or batch to the member of a group that the status names as its source, and returns the whole response.
     /// Ethereum's methods and FISCO's are both answered. The caution of [`Backend::post`] applies.
-    pub async fn read(&self, scene: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
-        let source = scene.group(group).and_then(|found| found.source.as_ref());
-        let node = source.with_context(|| format!("no member of group {group} in {} answers", scene.namespace))?;
+    pub async fn read(&self, status: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+        let source = status.group(group).and_then(|found| found.source.as_ref());
+        let node = source.with_context(|| format!("no member of group {group} in {} answers", status.namespace))?;
         let answer = self
             .backend
             .post(node, &format!("/group/{group}"), request, Access::Public)
@@ -158,7 +162,7 @@ impl StatusClient {
 
     /// Signs with the agency's governance key, and gives the transaction to the first member that takes it. Returns its hash without
     /// waiting for a block.
-    pub async fn submit(&self, scene: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
+    pub async fn submit(&self, status: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
         let key = self.backend.governance_key(&act.agency).await?;
         let signed = sign_acts(std::slice::from_ref(act), &key).with_context(|| format!("sign as {}", act.agency))?;
         drop(key);
@@ -166,7 +170,7 @@ impl StatusClient {
         let group = act.chain.group;
         let path = format!("/group/{group}");
         let request = rpc::send(&signed);
-        let mut hosts: Vec<_> = scene.hosts(group).filter(|(_, it)| it.height.is_some()).collect();
+        let mut hosts: Vec<_> = status.hosts(group).filter(|(_, it)| it.height.is_some()).collect();
         hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
         let mut refused = None;
         for (node, _) in hosts {
@@ -178,6 +182,6 @@ impl StatusClient {
                 }
             };
         }
-        Err(refused.unwrap_or_else(|| anyhow!("no node of {} answers for group {group}", scene.namespace)))
+        Err(refused.unwrap_or_else(|| anyhow!("no node of {} answers for group {group}", status.namespace)))
     }
 }

@@ -1,4 +1,4 @@
-//! The values of a scene. Those that are serialised are the output of `althing status -o json`.
+//! The values of a status. Those that are serialised are the output of `althing status -o json`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -29,7 +29,7 @@ use crate::status::ObjectSummary;
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceStatus {
     pub namespace: Namespace,
-    pub place: Platform,
+    pub platform: Platform,
     pub edition: Cryptography,
     /// Ascending by name.
     pub agencies: Vec<AgencyState>,
@@ -45,7 +45,7 @@ pub struct NamespaceStatus {
     pub certificates: Vec<Certificate>,
     /// The changes that are open to a vote, by group.
     pub approvals: Vec<Approval>,
-    /// Problems before warnings. Only [`super::StatusClient::look`] fills them in.
+    /// Problems before warnings. Only [`super::StatusClient::diagnose`] fills them in.
     pub findings: Vec<Finding>,
     /// The parts that could not be read, apart from nodes that did not answer.
     pub gaps: Vec<Gap>,
@@ -84,7 +84,7 @@ pub struct NodeState {
     pub state: NodeHealth,
     /// The reason why an own node gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub silence: Option<Unreachable>,
+    pub unreachable: Option<Unreachable>,
     /// The body of `/readyz`, if the node runs and is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<String>,
@@ -354,7 +354,7 @@ impl NamespaceStatus {
 impl NodeState {
     /// Returns whether the node could not be queried for a reason that says nothing about its health, such as a missing permission.
     pub fn is_hidden(&self) -> bool {
-        self.silence.as_ref().is_some_and(|it| !it.is_conclusive())
+        self.unreachable.as_ref().is_some_and(|it| !it.is_conclusive())
     }
 
     pub fn member(&self, id: GroupId) -> Option<&MemberState> {

@@ -202,7 +202,7 @@ fn kind_and_name<S: serde::Serializer>(object: &ObjectRef, serializer: S) -> Res
 ///
 /// Returns none on a machine, where no operator keeps the conditions up to date.
 pub(super) fn all(observation: &Observation) -> Vec<ObjectSummary> {
-    let (Platform::Cluster, Some(manifests)) = (observation.place, &observation.manifests) else {
+    let (Platform::Cluster, Some(manifests)) = (observation.platform, &observation.manifests) else {
         return vec![];
     };
     let mut objects = BTreeSet::new();

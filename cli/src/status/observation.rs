@@ -1,4 +1,4 @@
-//! The input of a scene: everything that a backend read, before any conclusion.
+//! The input of a status: everything that a backend read, before any conclusion.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -46,7 +46,7 @@ impl Platform {
 /// One namespace, as a backend read it.
 #[derive(Clone, Debug)]
 pub struct Observation {
-    pub place: Platform,
+    pub platform: Platform,
     pub edition: Cryptography,
     pub index: NamespaceIndex,
     pub manifests: Option<Arc<NamespaceManifests>>,
@@ -112,9 +112,9 @@ pub struct Answer {
 }
 
 impl Answer {
-    pub const fn silent(silence: Unreachable) -> Self {
+    pub const fn silent(unreachable: Unreachable) -> Self {
         Self {
-            report: Err(silence),
+            report: Err(unreachable),
             samples: vec![],
         }
     }
@@ -154,7 +154,7 @@ impl Unreachable {
     }
 }
 
-/// A part of a scene that could not be read.
+/// A part of a status that could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Gap {
     /// Heights, links, chain data and votes need it.

@@ -47,21 +47,21 @@ struct Permission<'a> {
 }
 
 /// Returns the nodes that run, or should run, in any of these namespaces.
-pub fn own_nodes(scenes: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
-    scenes.iter().flat_map(NamespaceStatus::own_nodes)
+pub fn own_nodes(statuses: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
+    statuses.iter().flat_map(NamespaceStatus::own_nodes)
 }
 
 /// The groups that own nodes run or should.
-fn groups(scenes: &[NamespaceStatus]) -> impl Iterator<Item = (&NamespaceStatus, &GroupState)> {
-    let all = scenes
+fn groups(statuses: &[NamespaceStatus]) -> impl Iterator<Item = (&NamespaceStatus, &GroupState)> {
+    let all = statuses
         .iter()
-        .flat_map(|scene| scene.groups.iter().map(move |group| (scene, group)));
-    all.filter(|(scene, group)| scene.hosts(group.id).next().is_some())
+        .flat_map(|status| status.groups.iter().map(move |group| (status, group)));
+    all.filter(|(status, group)| status.hosts(group.id).next().is_some())
 }
 
-fn permissions(scenes: &[NamespaceStatus]) -> impl Iterator<Item = Permission<'_>> {
+fn permissions(statuses: &[NamespaceStatus]) -> impl Iterator<Item = Permission<'_>> {
     // Without the chain's state the permissions are the recorded ones, which only an operator keeps up to date.
-    let read = groups(scenes).filter(|(scene, group)| group.chain.is_some() || scene.place == Platform::Cluster);
+    let read = groups(statuses).filter(|(status, group)| group.chain.is_some() || status.platform == Platform::Cluster);
     read.flat_map(|(_, group)| {
         group.permissions.iter().map(|status| Permission {
             namespace: &group.namespace,
@@ -72,34 +72,34 @@ fn permissions(scenes: &[NamespaceStatus]) -> impl Iterator<Item = Permission<'_
 }
 
 /// Formats the statuses as one JSON document.
-pub fn json(scenes: &[NamespaceStatus]) -> anyhow::Result<String> {
+pub fn json(statuses: &[NamespaceStatus]) -> anyhow::Result<String> {
     let report = Report {
-        nodes: own_nodes(scenes).collect(),
-        groups: groups(scenes).map(|(_, group)| group).collect(),
-        permissions: permissions(scenes).collect(),
-        external_nodes: external_nodes(scenes).collect(),
-        objects: scenes.iter().flat_map(|it| &it.objects).collect(),
-        unknown: failed_queries(scenes),
-        bridges: scenes.iter().flat_map(|scene| &scene.bridges).collect(),
+        nodes: own_nodes(statuses).collect(),
+        groups: groups(statuses).map(|(_, group)| group).collect(),
+        permissions: permissions(statuses).collect(),
+        external_nodes: external_nodes(statuses).collect(),
+        objects: statuses.iter().flat_map(|it| &it.objects).collect(),
+        unknown: failed_queries(statuses),
+        bridges: statuses.iter().flat_map(|status| &status.bridges).collect(),
     };
     Ok(serde_json::to_string_pretty(&report)? + "\n")
 }
 
 /// Formats the statuses as text. Unless `is_wide`, some columns are left out and long names are shortened.
-pub fn tables(scenes: &[NamespaceStatus], is_wide: bool, paint: Painter) -> String {
+pub fn tables(statuses: &[NamespaceStatus], is_wide: bool, paint: Painter) -> String {
     let width = if is_wide { usize::MAX } else { COLUMNS };
-    let nodes = node_table(scenes, is_wide).fitted(width, paint);
+    let nodes = node_table(statuses, is_wide).fitted(width, paint);
     let all = [
         nodes,
-        external_table(scenes).fitted(width, paint),
-        group_tables(scenes, width, paint),
-        bridges(scenes, width, paint),
-        store_table(scenes).fitted(width, paint),
-        space_lines(scenes, width, paint),
-        program_table(scenes, is_wide).fitted(width, paint),
-        permission_table(scenes).fitted(usize::MAX, paint),
-        object_table(scenes).fitted(width, paint),
-        problem_lines(scenes, width, paint),
+        external_table(statuses).fitted(width, paint),
+        group_tables(statuses, width, paint),
+        bridges(statuses, width, paint),
+        store_table(statuses).fitted(width, paint),
+        space_lines(statuses, width, paint),
+        program_table(statuses, is_wide).fitted(width, paint),
+        permission_table(statuses).fitted(usize::MAX, paint),
+        object_table(statuses).fitted(width, paint),
+        problem_lines(statuses, width, paint),
     ];
     all.into_iter()
         .filter(|it| !it.is_empty())
@@ -108,21 +108,21 @@ pub fn tables(scenes: &[NamespaceStatus], is_wide: bool, paint: Painter) -> Stri
 }
 
 /// The bridges with their verdicts; empty without any.
-pub fn bridges(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
-    let all = scenes.iter().flat_map(|scene| &scene.bridges);
-    let named = all.map(|it| (qualified(scenes, &it.namespace, it.name.as_str()), it));
+pub fn bridges(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+    let all = statuses.iter().flat_map(|status| &status.bridges);
+    let named = all.map(|it| (qualified(statuses, &it.namespace, it.name.as_str()), it));
     bridge_table::text(named, width, paint)
 }
 
 /// Without `is_wide` it is empty unless an upgrade is under way, or has stopped.
-fn program_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
+fn program_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
     let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for node in own_nodes(scenes).filter(|node| node.state.is_running()) {
+    for node in own_nodes(statuses).filter(|node| node.state.is_running()) {
         if let Some(program) = &node.image {
             programs
                 .entry(program)
                 .or_default()
-                .push(qualified(scenes, &node.namespace, node.name.as_str()));
+                .push(qualified(statuses, &node.namespace, node.name.as_str()));
         }
     }
     let mut table = Table::new(&["PROGRAM", "NODES"]);
@@ -135,15 +135,15 @@ fn program_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
 }
 
 /// For each own node, how it joins, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
-fn space_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
-    let notes = scenes.iter().flat_map(|scene| {
+fn space_lines(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+    let notes = statuses.iter().flat_map(|status| {
         let named = move |(node, style, text): (&NodeState, Style, String)| {
             (
                 style,
-                format!("{}: {text}", qualified(scenes, &node.namespace, node.name.as_str())),
+                format!("{}: {text}", qualified(statuses, &node.namespace, node.name.as_str())),
             )
         };
-        unready_notes(scene).chain(space_notes(scene)).map(named)
+        unready_notes(status).chain(space_notes(status)).map(named)
     });
     let lines = notes.flat_map(|(style, text)| wrap(&text, width).into_iter().map(move |line| (style, line)));
     lines
@@ -152,17 +152,17 @@ fn space_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> Stri
 }
 
 /// Returns each node's reasons for not being ready. They are the only sign of progress while a node joins from a snapshot.
-fn unready_notes(scene: &NamespaceStatus) -> impl Iterator<Item = (&NodeState, Style, String)> {
-    scene.own_nodes().flat_map(|node| {
+fn unready_notes(status: &NamespaceStatus) -> impl Iterator<Item = (&NodeState, Style, String)> {
+    status.own_nodes().flat_map(|node| {
         let steps = node.groups.iter().filter_map(|it| it.message.as_ref());
         steps.map(move |step| (node, Style::Waiting, printable(step)))
     })
 }
 
 /// Says from which block a node has states, and which members have the older ones; `None` if the node has them all.
-fn states_note(scene: &NamespaceStatus, member: &crate::status::MemberState) -> Option<String> {
+fn states_note(status: &NamespaceStatus, member: &crate::status::MemberState) -> Option<String> {
     let first = member.states_from()?;
-    let others = match scene.nodes_with_all_states(member.group).as_slice() {
+    let others = match status.nodes_with_all_states(member.group).as_slice() {
         [] => "no connected member has all states".to_owned(),
         names => format!("all states are on {}", names.join(", ")),
     };
@@ -173,9 +173,9 @@ fn states_note(scene: &NamespaceStatus, member: &crate::status::MemberState) -> 
 }
 
 /// The sentences of both programs' status about disks, backups, old blocks and old states.
-fn space_notes(scene: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
+fn space_notes(status: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
     let mut notes = Vec::new();
-    for node in scene.own_nodes() {
+    for node in status.own_nodes() {
         if let Some(disk) = node.disk {
             let style = if disk.runs_out() { Style::Waiting } else { Style::Plain };
             notes.push((node, style, format!("the disk lasts {disk}")));
@@ -188,11 +188,11 @@ fn space_notes(scene: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
             let (style, text) = crate::backup::note(backup);
             notes.push((node, style, format!("group {group} {text}")));
         }
-        let states = node.groups.iter().filter_map(|member| states_note(scene, member));
+        let states = node.groups.iter().filter_map(|member| states_note(status, member));
         notes.extend(states.map(|text| (node, Style::Plain, text)));
         for (group, past) in node.groups.iter().filter_map(|it| Some((it.group, it.past.as_ref()?))) {
             if past.oldest.receipt > 1 {
-                let names: Vec<String> = past.kept_by.iter().map(|id| scene.node_label(id)).collect();
+                let names: Vec<String> = past.kept_by.iter().map(|id| status.node_label(id)).collect();
                 let first = past.oldest.receipt;
                 let others = if names.is_empty() {
                     format!("no connected member has blocks 1 to {}", first - 1)
@@ -219,14 +219,14 @@ fn space_notes(scene: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
 }
 
 /// Returns the nodes that are run elsewhere. A stopped node that is not an own one yet is only waiting for its first start.
-fn external_nodes(scenes: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
-    let nodes = scenes.iter().flat_map(|it| &it.nodes);
+fn external_nodes(statuses: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
+    let nodes = statuses.iter().flat_map(|it| &it.nodes);
     nodes.filter(|it| !it.is_own && it.state != NodeHealth::Stopped)
 }
 
-fn external_table(scenes: &[NamespaceStatus]) -> Table {
+fn external_table(statuses: &[NamespaceStatus]) -> Table {
     let mut table = Table::new(&["EXTERNAL NODE", "AGENCY", "STATE", "GROUP", "ROLE"]);
-    for node in external_nodes(scenes) {
+    for node in external_nodes(statuses) {
         for member in node
             .groups
             .iter()
@@ -234,7 +234,7 @@ fn external_table(scenes: &[NamespaceStatus]) -> Table {
             .chain(node.groups.is_empty().then_some(None))
         {
             table.row(vec![
-                qualified(scenes, &node.namespace, node.name.as_str()),
+                qualified(statuses, &node.namespace, node.name.as_str()),
                 or_dash(node.agency.as_ref()),
                 node.state.as_str().to_owned(),
                 or_dash(member.map(|it| it.group)),
@@ -246,13 +246,13 @@ fn external_table(scenes: &[NamespaceStatus]) -> Table {
 }
 
 /// Lists the Kubernetes objects, except for healthy Nodes, which the table of nodes covers.
-fn object_table(scenes: &[NamespaceStatus]) -> Table {
+fn object_table(statuses: &[NamespaceStatus]) -> Table {
     let mut table = Table::new(&["OBJECT", "STATE", "CERT UNTIL", "GENESIS"]);
-    let objects = scenes.iter().flat_map(|it| &it.objects);
+    let objects = statuses.iter().flat_map(|it| &it.objects);
     for it in objects.filter(|it| !(matches!(it.object, ObjectRef::Node(_)) && it.state.is_ready())) {
         let suffix = if it.external { " (external)" } else { "" };
         let cells = vec![
-            qualified(scenes, &it.namespace, &format!("{}{suffix}", it.object)),
+            qualified(statuses, &it.namespace, &format!("{}{suffix}", it.object)),
             it.state.state.as_str().to_owned(),
             or_dash(it.certificate_not_after.map(|moment| moment.strftime("%Y-%m-%d"))),
             or_dash(
@@ -266,31 +266,31 @@ fn object_table(scenes: &[NamespaceStatus]) -> Table {
 }
 
 /// Describes what could not be read. Nodes with the same cause share a line.
-fn failed_queries(scenes: &[NamespaceStatus]) -> Vec<String> {
+fn failed_queries(statuses: &[NamespaceStatus]) -> Vec<String> {
     let mut causes: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for node in own_nodes(scenes).filter(|it| it.state != NodeHealth::Suspended) {
-        if let Some(cause) = &node.silence {
-            let name = qualified(scenes, &node.namespace, node.name.as_str());
+    for node in own_nodes(statuses).filter(|it| it.state != NodeHealth::Suspended) {
+        if let Some(cause) = &node.unreachable {
+            let name = qualified(statuses, &node.namespace, node.name.as_str());
             causes.entry(cause.message()).or_default().push(name);
         }
     }
     let nodes = causes
         .iter()
         .map(|(cause, nodes)| format!("{}: {cause}", nodes.join(", ")));
-    let gaps = scenes.iter().flat_map(|it| &it.gaps);
+    let gaps = statuses.iter().flat_map(|it| &it.gaps);
     nodes
         .chain(gaps.filter(|it| matches!(it, Gap::Other(_))).map(Gap::to_string))
         .collect()
 }
 
 /// Formats the messages of objects that are not ready, followed by the failed queries.
-fn problem_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+fn problem_lines(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let mut lines = String::new();
     let mut push = |style, text: String| {
         lines.extend(wrap(&text, width).iter().map(|line| paint.paint(style, line) + "\n"));
     };
-    for it in scenes.iter().flat_map(|it| &it.objects) {
-        let name = qualified(scenes, &it.namespace, &it.object.to_string());
+    for it in statuses.iter().flat_map(|it| &it.objects) {
+        let name = qualified(statuses, &it.namespace, &it.object.to_string());
         if let Some(message) = &it.state.message {
             let reason = it.state.reason.as_deref().unwrap_or_else(|| it.state.state.as_str());
             push(it.state.state.style(), format!("{name}: {reason}: {message}"));
@@ -299,23 +299,23 @@ fn problem_lines(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> St
             push(Style::Waiting, format!("{name}: {risk}"));
         }
     }
-    for query in failed_queries(scenes) {
+    for query in failed_queries(statuses) {
         push(Style::Dim, format!("? {query}"));
     }
-    for scene in scenes {
-        if scene.objects.iter().any(|it| !it.state.is_ready()) {
+    for status in statuses {
+        if status.objects.iter().any(|it| !it.state.is_ready()) {
             push(
                 Style::Dim,
-                format!("kubectl althing why -n {} explains the problems", scene.namespace),
+                format!("kubectl althing why -n {} explains the problems", status.namespace),
             );
         }
     }
     lines
 }
 
-fn store_table(scenes: &[NamespaceStatus]) -> Table {
+fn store_table(statuses: &[NamespaceStatus]) -> Table {
     let mut table = Table::new(&["NODE", "GROUP", "STORE", "ENGINE", "ADDRESS"]);
-    for node in own_nodes(scenes) {
+    for node in own_nodes(statuses) {
         for (group, store) in node.groups.iter().filter_map(|it| Some((it.group, it.store.as_ref()?))) {
             let (state, style) = match store.state {
                 StoreState::Ready => ("ready", Style::Good),
@@ -329,7 +329,7 @@ fn store_table(scenes: &[NamespaceStatus]) -> Table {
                 StoreState::Fenced => ("fenced", Style::Bad),
             };
             let percent = store.percent.map(|percent| format!(" {percent} %")).unwrap_or_default();
-            let name = qualified(scenes, &node.namespace, node.name.as_str());
+            let name = qualified(statuses, &node.namespace, node.name.as_str());
             let cells = vec![
                 name,
                 group.to_string(),
@@ -343,9 +343,9 @@ fn store_table(scenes: &[NamespaceStatus]) -> Table {
     table
 }
 
-fn permission_table(scenes: &[NamespaceStatus]) -> Table {
+fn permission_table(statuses: &[NamespaceStatus]) -> Table {
     let mut table = Table::new(&["GROUP", "PERMISSION", "CHANGE", "ALLOWS"]);
-    for Permission { group, status, .. } in permissions(scenes) {
+    for Permission { group, status, .. } in permissions(statuses) {
         let permission = of_name(status.permission).to_string();
         table.row(vec![group, permission, status.change.to_string(), allowed(status)]);
     }
@@ -360,7 +360,7 @@ pub(crate) fn allowed(status: &PermissionStatus) -> String {
     }
 }
 
-fn node_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
+fn node_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
     const HEADERS: [&str; 13] = [
         "NODE",
         "AGENCY",
@@ -379,12 +379,12 @@ fn node_table(scenes: &[NamespaceStatus], is_wide: bool) -> Table {
     const NARROW: &[&str] = HEADERS.split_at(9).0;
     let headers = if is_wide { &HEADERS } else { NARROW };
     let mut table = Table::new(headers);
-    for node in own_nodes(scenes) {
+    for node in own_nodes(statuses) {
         let members = node.groups.iter().map(Some);
         for member in members.chain(node.groups.is_empty().then_some(None)) {
             let (state, style) = node_state(node, member);
             let mut cells = vec![
-                qualified(scenes, &node.namespace, node.name.as_str()),
+                qualified(statuses, &node.namespace, node.name.as_str()),
                 or_dash(node.agency.as_ref()),
                 state.to_owned(),
                 or_dash(member.map(|it| it.group)),
@@ -424,13 +424,13 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
 }
 
 /// The groups with their verdicts, and their addresses for clients.
-pub fn group_tables(scenes: &[NamespaceStatus], width: usize, paint: Painter) -> String {
+pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
     let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
     let mut notes = String::new();
-    for (scene, group) in groups(scenes) {
-        let id = qualified(scenes, &group.namespace, &group.id.to_string());
-        let is_hidden = group.height.is_none() && scene.hosts(group.id).any(|(node, _)| node.is_hidden());
+    for (status, group) in groups(statuses) {
+        let id = qualified(statuses, &group.namespace, &group.id.to_string());
+        let is_hidden = group.height.is_none() && status.hosts(group.id).any(|(node, _)| node.is_hidden());
         let live = if is_hidden {
             "?".to_owned()
         } else {
@@ -440,7 +440,7 @@ pub fn group_tables(scenes: &[NamespaceStatus], width: usize, paint: Painter) ->
             id.clone(),
             or_dash(group.name.as_ref()),
             or_dash(group.protocol.map(protocol_name)),
-            or_dash(group.leader.map(|leader| scene.node_label(&leader))),
+            or_dash(group.leader.map(|leader| status.node_label(&leader))),
             format!("{live} of {}", group.sealers.len()),
             or_dash(group.height),
             group.verdict.as_str().to_owned(),
@@ -449,7 +449,7 @@ pub fn group_tables(scenes: &[NamespaceStatus], width: usize, paint: Painter) ->
         if let Some(raised) = group.raised {
             notes += &format!("group {id}: {raised}\n");
         }
-        let archives = scene.archive_nodes(group.id);
+        let archives = status.archive_nodes(group.id);
         if !archives.is_empty() {
             notes += &format!("group {id}: archive nodes: {}\n", archives.join(", "));
         }
@@ -474,8 +474,8 @@ const fn verdict_style(verdict: Verdict) -> Style {
 }
 
 /// The namespace is shown only if there are several.
-fn qualified(scenes: &[NamespaceStatus], namespace: &Namespace, name: &str) -> String {
-    let mut shown = scenes
+fn qualified(statuses: &[NamespaceStatus], namespace: &Namespace, name: &str) -> String {
+    let mut shown = statuses
         .iter()
         .filter(|it| it.own_nodes().next().is_some() || !it.objects.is_empty());
     if shown.all(|it| it.namespace == *namespace) {
@@ -489,7 +489,7 @@ fn qualified(scenes: &[NamespaceStatus], namespace: &Namespace, name: &str) -> S
 mod tests {
     use super::*;
     use crate::metrics::sample;
-    use crate::testing::status::{node, observation, scene};
+    use crate::testing::status::{node, observation, status_of};
 
     #[test]
     fn status_tells_the_days_of_a_disk_and_the_pruned_blocks() {
@@ -520,7 +520,7 @@ b: group 1 from block 801; no connected member has blocks 1 to 800
     #[test]
     fn status_names_the_archive_nodes_and_tells_of_missing_states() {
         let joined = node("a", Some(90), &["a", "b"]).with(|it| it.past.insert(Default::default()).oldest.state = 30);
-        let text = tables(&[scene(vec![joined.clone()])], false, Painter::OFF);
+        let text = tables(&[status_of(vec![joined.clone()])], false, Painter::OFF);
         assert!(
             text.contains("a: group 1 has states from block 30; no connected member has all states"),
             "{text}"
@@ -529,7 +529,7 @@ b: group 1 from block 801; no connected member has blocks 1 to 800
             it.history.archive_nodes.extend(&it.live);
             it.history.with_all_states.extend(&it.live);
         });
-        let text = tables(&[scene(vec![joined, archive])], false, Painter::OFF);
+        let text = tables(&[status_of(vec![joined, archive])], false, Painter::OFF);
         assert!(text.contains("from block 30; all states are on b\n"), "{text}");
         assert!(text.contains("group 1: archive nodes: b\n"), "{text}");
     }
@@ -544,8 +544,11 @@ b: group 1 from block 801; no connected member has blocks 1 to 800
 
     #[test]
     fn node_outside_its_group_is_not_shown_as_ready() {
-        let scenes = [scene(vec![node("a", Some(7), &["a"]), node("new", Some(0), &["a"])])];
-        let table = node_table(&scenes, false).to_string();
+        let statuses = [status_of(vec![
+            node("a", Some(7), &["a"]),
+            node("new", Some(0), &["a"]),
+        ])];
+        let table = node_table(&statuses, false).to_string();
         let ready: Vec<_> = table.lines().skip(1).map(|row| row.contains("ready")).collect();
         assert_eq!(ready, [true, false], "{table}");
     }
@@ -553,12 +556,12 @@ b: group 1 from block 801; no connected member has blocks 1 to 800
     #[test]
     fn tables_fit_80_columns_and_keep_the_verdict_whole() {
         let long = "node-with-the-longest-name-of-them-all";
-        let scenes = [scene(vec![node(long, Some(12_345_678), &[long])])];
-        let text = tables(&scenes, false, Painter::OFF);
+        let statuses = [status_of(vec![node(long, Some(12_345_678), &[long])])];
+        let text = tables(&statuses, false, Painter::OFF);
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
         for words in ["PBFT", "1 of 1", "12345678", "one more failure stops it"] {
             assert!(text.contains(words), "{text}");
         }
-        assert!(tables(&scenes, true, Painter::OFF).contains(long));
+        assert!(tables(&statuses, true, Painter::OFF).contains(long));
     }
 }

@@ -5,14 +5,14 @@ use althing_types::status::{GroupRole, NodeStatus};
 use althing_types::store::{StoreState, StoreStatus};
 
 use super::*;
-use crate::testing::status::{TestNode, first_group, id, node, observation, scene};
+use crate::testing::status::{TestNode, first_group, id, node, observation, status_of};
 
 fn group(nodes: Vec<TestNode>) -> GroupState {
-    scene(nodes).groups.remove(0)
+    status_of(nodes).groups.remove(0)
 }
 
-fn roles(scene: &NamespaceStatus) -> Vec<(&'static str, Option<u64>)> {
-    scene
+fn roles(status: &NamespaceStatus) -> Vec<(&'static str, Option<u64>)> {
+    status
         .members(first_group())
         .map(|(_, it)| (it.role.into(), it.lag))
         .collect()
@@ -20,30 +20,30 @@ fn roles(scene: &NamespaceStatus) -> Vec<(&'static str, Option<u64>)> {
 
 #[test]
 fn role_comes_from_other_nodes_when_a_node_is_down() {
-    let scene = scene(vec![
+    let status = status_of(vec![
         node("a", Some(7), &["a", "b"]),
         node("b", None, &[]),
         node("c", Some(5), &["a"]),
     ]);
     assert_eq!(
-        roles(&scene),
+        roles(&status),
         [("sealer", Some(0)), ("sealer", None), ("observer", Some(2))]
     );
-    let group = &scene.groups[0];
+    let group = &status.groups[0];
     assert_eq!((group.sealers.len(), group.live.len(), group.height), (2, 1, Some(7)));
     assert_eq!(group.endpoint.as_deref(), Some("http://a/group/1"));
 }
 
 #[test]
 fn node_outside_the_group_is_joining_removed_or_silent() {
-    let scene = scene(vec![
+    let status = status_of(vec![
         node("a", Some(7), &["a"]),
         node("down", None, &[]),
         node("late", Some(3), &["a", "late"]),
         node("new", Some(0), &["a", "late"]),
         node("told", Some(5), &["a"]).with(|it| it.role = Some(GroupRole::Removed)),
     ]);
-    let roles: Vec<_> = roles(&scene).into_iter().map(|(role, _)| role).collect();
+    let roles: Vec<_> = roles(&status).into_iter().map(|(role, _)| role).collect();
     assert_eq!(roles, ["sealer", "free", "removed", "joining", "removed"]);
 }
 
@@ -112,9 +112,9 @@ fn peers_vouch_for_a_sealer_unless_it_is_known_to_be_down() {
         [id("a"), id("elsewhere")]
     );
     *observation.answers.get_mut("b").unwrap() = Answer::silent(Unreachable::Forbidden(String::new()));
-    let scene = NamespaceStatus::of(&observation);
-    assert_eq!(scene.groups[0].live.len(), 3);
-    assert_eq!(scene.node("b").unwrap().groups[0].health, MemberHealth::InSync);
+    let status = NamespaceStatus::of(&observation);
+    assert_eq!(status.groups[0].live.len(), 3);
+    assert_eq!(status.node("b").unwrap().groups[0].health, MemberHealth::InSync);
 }
 
 #[test]
@@ -132,8 +132,8 @@ fn member_is_shown_when_the_chain_lists_it_without_files() {
     let mut observation = observation(vec![node("a", Some(7), &["a", "b"]), node("b", Some(0), &[])]);
     observation.nodes.get_mut("b").unwrap().groups.clear();
     observation.answers.get_mut("b").unwrap().report = Ok(NodeStatus::default());
-    let scene = NamespaceStatus::of(&observation);
-    let member = &scene.node("b").unwrap().groups[0];
+    let status = NamespaceStatus::of(&observation);
+    let member = &status.node("b").unwrap().groups[0];
     assert_eq!(
         (member.role, member.health),
         (ChainRole::Sealer, MemberHealth::NotRunning)
@@ -144,7 +144,7 @@ fn member_is_shown_when_the_chain_lists_it_without_files() {
 #[test]
 fn node_ids_in_the_words_of_a_node_get_their_names() {
     let lonely = node("a", Some(7), &["a", "b"]).with(|it| it.not_ready = Some("not connected: 62000000".into()));
-    let message = scene(vec![lonely, node("b", None, &[])]).nodes[0].groups[0]
+    let message = status_of(vec![lonely, node("b", None, &[])]).nodes[0].groups[0]
         .message
         .clone();
     assert_eq!(message.as_deref(), Some("not connected: b (62000000)"));

@@ -91,7 +91,7 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
         genesis: None,
     };
     Observation {
-        place: Platform::Machine,
+        platform: Platform::Machine,
         edition: Cryptography::Standard,
         index: NamespaceIndex {
             namespace: Namespace::new("trade").unwrap(),
@@ -116,7 +116,7 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
     }
 }
 
-pub(crate) fn scene(nodes: Vec<TestNode>) -> NamespaceStatus {
+pub(crate) fn status_of(nodes: Vec<TestNode>) -> NamespaceStatus {
     NamespaceStatus::of(&observation(nodes))
 }
 

@@ -43,12 +43,12 @@ impl Outcome {
     }
 }
 
-/// The transaction of a vote, or of its withdrawal, as of this scene. Fails if the agency cannot make it, or the group could not record it.
-pub fn act(scene: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
+/// The transaction of a vote, or of its withdrawal, as of this status. Fails if the agency cannot make it, or the group could not record it.
+pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
     let name = &approval.group;
-    let program = scene.place.program();
-    let unread = || format!("no node of {} gives the state of group {name}", scene.namespace);
-    let group = scene.group(approval.group_id).with_context(unread)?;
+    let program = status.platform.program();
+    let unread = || format!("no node of {} gives the state of group {name}", status.namespace);
+    let group = status.group(approval.group_id).with_context(unread)?;
     let (view, ballot) = group
         .chain
         .as_ref()
@@ -56,7 +56,7 @@ pub fn act(scene: &NamespaceStatus, approval: &Approval, agency: &AgencyName, wi
         .with_context(unread)?;
     let genesis = group.genesis.as_ref();
     let genesis = genesis.with_context(|| format!("the genesis of group {name} cannot be read"))?;
-    let account = account(scene, agency)?;
+    let account = account(status, agency)?;
     ensure!(
         view.governance.may_decide(&account),
         "{agency} has no seat in group {name}"
@@ -97,27 +97,27 @@ pub fn act(scene: &NamespaceStatus, approval: &Approval, agency: &AgencyName, wi
 
 /// Submits [`act`], and waits until the chain shows it, for 30 s at most.
 pub async fn cast(
-    lookout: &StatusClient,
-    scene: &NamespaceStatus,
+    client: &StatusClient,
+    status: &NamespaceStatus,
     approval: &Approval,
     agency: &AgencyName,
     withdraw: bool,
 ) -> anyhow::Result<Outcome> {
-    let act = act(scene, approval, agency, withdraw)?;
-    let account = account(scene, agency)?;
-    lookout.submit(scene, &act).await?;
+    let act = act(status, approval, agency, withdraw)?;
+    let account = account(status, agency)?;
+    client.submit(status, &act).await?;
     let started = Instant::now();
     let request = rpc::state_request();
     let mut newer = None;
     loop {
-        let answer = lookout
-            .read(newer.as_ref().unwrap_or(scene), approval.group_id, &request)
+        let answer = client
+            .read(newer.as_ref().unwrap_or(status), approval.group_id, &request)
             .await;
         let view = match answer.ok().and_then(|answer| rpc::parse_state(&answer).ok()) {
             Some(view) => Some(view),
             // The member that is asked may have stopped, or have left by this very vote.
             None => newer
-                .insert(lookout.glance().await?)
+                .insert(client.fetch().await?)
                 .group(approval.group_id)
                 .and_then(|it| it.chain.clone()),
         };
@@ -129,7 +129,7 @@ pub async fn cast(
             started.elapsed() < TIMEOUT,
             "the vote was sent and is in no block after {} s; {} doctor says what group {} lacks",
             TIMEOUT.as_secs(),
-            scene.place.program(),
+            status.platform.program(),
             approval.group
         );
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -150,12 +150,12 @@ pub fn outcome(state: &Governance, ballot: &Ballot, account: &Address, withdraw:
     })
 }
 
-fn account(scene: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Address> {
-    let own = scene
+fn account(status: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Address> {
+    let own = status
         .index
         .accounts
         .get(agency)
-        .filter(|_| scene.index.own.contains(agency));
+        .filter(|_| status.index.own.contains(agency));
     own.copied()
-        .with_context(|| format!("no governance key of {agency} is in {}", scene.namespace))
+        .with_context(|| format!("no governance key of {agency} is in {}", status.namespace))
 }

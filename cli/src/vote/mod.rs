@@ -36,66 +36,66 @@ pub struct VoteArgs {
 }
 
 /// Lists the open changes; false if no node gives the state of a chain.
-pub async fn show(lookout: &StatusClient, format: Format) -> anyhow::Result<bool> {
-    let scene = lookout.glance().await?;
-    let read = warn_of_gaps(&scene);
+pub async fn show(client: &StatusClient, format: Format) -> anyhow::Result<bool> {
+    let status = client.fetch().await?;
+    let read = warn_of_gaps(&status);
     match format {
-        Format::Json => output::json(&scene.approvals)?,
-        Format::Table if read > 0 && scene.approvals.is_empty() => {
+        Format::Json => output::json(&status.approvals)?,
+        Format::Table if read > 0 && status.approvals.is_empty() => {
             output::line_to_stderr(&format!(
                 "nothing is voted on in the {read} groups of {}",
-                scene.namespace
+                status.namespace
             ));
         }
-        Format::Table => output::text(&render::text(&scene, Painter::for_stdout()))?,
+        Format::Table => output::text(&render::text(&status, Painter::for_stdout()))?,
     }
     Ok(read > 0)
 }
 
 /// Says what could not be read, and returns the number of groups whose state could.
-fn warn_of_gaps(scene: &NamespaceStatus) -> usize {
-    for gap in &scene.gaps {
+fn warn_of_gaps(status: &NamespaceStatus) -> usize {
+    for gap in &status.gaps {
         output::line_to_stderr(&format!("althing: {gap}"));
     }
-    let read = scene.groups.iter().filter(|group| group.chain.is_some()).count();
-    if read == 0 && !scene.gaps.contains(&Gap::PortForward) {
+    let read = status.groups.iter().filter(|group| group.chain.is_some()).count();
+    if read == 0 && !status.gaps.contains(&Gap::PortForward) {
         output::line_to_stderr(&format!(
             "no node of {} answers; {}",
-            scene.namespace, scene.index.remedy
+            status.namespace, status.index.remedy
         ));
     }
     read
 }
 
 /// Submits a vote, waits until it is committed, and prints the result.
-pub async fn run(lookout: &StatusClient, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
-    let mut scene = lookout.glance().await?;
-    if warn_of_gaps(&scene) == 0 {
+pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
+    let mut status = client.fetch().await?;
+    if warn_of_gaps(&status) == 0 {
         return Ok(false);
     }
-    let id = find(&scene, &args.change)?.group_id;
-    let lacks_quorum = |scene: &NamespaceStatus| scene.group(id).is_some_and(GroupState::lacks_quorum);
+    let id = find(&status, &args.change)?.group_id;
+    let lacks_quorum = |status: &NamespaceStatus| status.group(id).is_some_and(GroupState::lacks_quorum);
     let started = Instant::now();
-    if lacks_quorum(&scene) {
+    if lacks_quorum(&status) {
         output::line_to_stderr(&format!(
             "group {id} has no quorum; waiting {} s for one",
             QUORUM_WAIT.as_secs()
         ));
     }
-    while lacks_quorum(&scene) && started.elapsed() < QUORUM_WAIT {
+    while lacks_quorum(&status) && started.elapsed() < QUORUM_WAIT {
         tokio::time::sleep(cast::POLL_INTERVAL).await;
-        scene = lookout.glance().await?;
+        status = client.fetch().await?;
     }
-    let approval = find(&scene, &args.change)?;
-    let agency = select_voter(&scene, approval, args)?;
+    let approval = find(&status, &args.change)?;
+    let agency = select_voter(&status, approval, args)?;
     let effect = approval
         .effect
         .iter()
         .filter(|_| !args.withdraw)
         .map(|effect| format!("; {effect}"));
-    let act = act(&scene, approval, &agency, args.withdraw)?;
+    let act = act(&status, approval, &agency, args.withdraw)?;
     output::line_to_stderr(&format!("{act}{}", effect.collect::<String>()));
-    let outcome = cast(lookout, &scene, approval, &agency, args.withdraw).await?;
+    let outcome = cast(client, &status, approval, &agency, args.withdraw).await?;
     match format {
         Format::Json => output::json(&outcome)?,
         Format::Table => output::text(&format!("{}\n", outcome.describe(approval)))?,
@@ -104,18 +104,18 @@ pub async fn run(lookout: &StatusClient, args: &VoteArgs, format: Format) -> any
 }
 
 /// The change whose identity begins so.
-fn find<'a>(scene: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approval> {
+fn find<'a>(status: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approval> {
     let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
     ensure!(
         wanted.len() >= ID_LETTERS_MIN,
         "{text:?} names no change: at least {ID_LETTERS_MIN} letters of its id are needed; approvals shows them"
     );
-    let all = scene.approvals.iter();
+    let all = status.approvals.iter();
     let mut found = all.filter(|it| it.id.to_string().trim_start_matches("0x").starts_with(&wanted));
     let first = found.next().with_context(|| {
         format!(
             "no change whose id begins with {wanted} can be voted on in {}; approvals shows them all",
-            scene.namespace
+            status.namespace
         )
     })?;
     ensure!(
@@ -126,15 +126,15 @@ fn find<'a>(scene: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approv
 }
 
 /// The agency that is asked for, or the only one that can.
-fn select_voter(scene: &NamespaceStatus, approval: &Approval, args: &VoteArgs) -> anyhow::Result<AgencyName> {
+fn select_voter(status: &NamespaceStatus, approval: &Approval, args: &VoteArgs) -> anyhow::Result<AgencyName> {
     let listed =
         |names: &mut dyn Iterator<Item = &AgencyName>| names.map(AgencyName::as_str).collect::<Vec<_>>().join(", ");
     if let Some(name) = &args.agency {
-        let agency = scene.index.own.get(name.as_str()).with_context(|| {
+        let agency = status.index.own.get(name.as_str()).with_context(|| {
             format!(
                 "--as {name}: no governance key of it is in {}; there are {}",
-                scene.namespace,
-                listed(&mut scene.index.own.iter())
+                status.namespace,
+                listed(&mut status.index.own.iter())
             )
         })?;
         return Ok(agency.clone());
@@ -148,7 +148,7 @@ fn select_voter(scene: &NamespaceStatus, approval: &Approval, args: &VoteArgs) -
         [agency] => Ok(agency.clone()),
         [] => bail!(
             "no agency of {} has a seat in group {} and can cast or withdraw this vote",
-            scene.namespace,
+            status.namespace,
             approval.group
         ),
         several => bail!("which agency? --as one of {}", listed(&mut several.iter())),

@@ -11,8 +11,11 @@ use crate::terminal::wrap::{COLUMNS, field};
 const SUBJECT_LETTERS: usize = 42;
 
 /// One block for each change, an empty line between two.
-pub(super) fn text(scene: &NamespaceStatus, paint: Painter) -> String {
-    let blocks = scene.approvals.iter().map(|it| block(it, scene.place.program(), paint));
+pub(super) fn text(status: &NamespaceStatus, paint: Painter) -> String {
+    let blocks = status
+        .approvals
+        .iter()
+        .map(|it| block(it, status.platform.program(), paint));
     blocks.collect::<Vec<_>>().join("\n")
 }
 

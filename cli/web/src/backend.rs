@@ -41,24 +41,24 @@ const READING: &[&str] = &[
 /// Reads the chains of a namespace.
 #[derive(Debug)]
 pub struct Backend {
-    lookout: StatusClient,
+    client: StatusClient,
 }
 
 impl Backend {
-    pub const fn new(lookout: StatusClient) -> Self {
-        Self { lookout }
+    pub const fn new(client: StatusClient) -> Self {
+        Self { client }
     }
 
-    /// Posts a request or a batch to the member that the scene names as the group's source, and gives the whole response.
-    pub async fn read(&self, scene: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+    /// Posts a request or a batch to the member that the status names as the group's source, and gives the whole response.
+    pub async fn read(&self, status: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         only_reads(request)?;
-        self.lookout.read(scene, group, request).await
+        self.client.read(status, group, request).await
     }
 
     /// Like [`Self::read`], at a chosen node.
     pub async fn read_at(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         only_reads(request)?;
-        self.lookout
+        self.client
             .backend()
             .post(node, &format!("/group/{group}"), request, Access::Public)
             .await
@@ -67,12 +67,12 @@ impl Backend {
     /// The results of a batch of methods with their parameters, in its order. One error fails all.
     pub async fn call_all<T: DeserializeOwned>(
         &self,
-        scene: &NamespaceStatus,
+        status: &NamespaceStatus,
         group: GroupId,
         calls: &[(&str, Value)],
     ) -> anyhow::Result<Vec<T>> {
         let batch = jsonrpc::batch(calls.iter().cloned());
-        let answers = self.read(scene, group, &batch).await?;
+        let answers = self.read(status, group, &batch).await?;
         let result = |(id, (method, _)): (usize, &(&str, Value))| {
             let result = jsonrpc::find(&answers, id).and_then(jsonrpc::result);
             result.with_context(|| format!("read the answer of {method}"))
@@ -82,12 +82,12 @@ impl Backend {
 
     /// The files that should hold contracts' ABIs.
     pub async fn abi_files(&self) -> anyhow::Result<Vec<AbiFile>> {
-        self.lookout.backend().abi_files().await
+        self.client.backend().abi_files().await
     }
 
-    /// For the look loop, and for votes. Chain data goes through [`Self::read`].
-    pub const fn lookout(&self) -> &StatusClient {
-        &self.lookout
+    /// For the refresh loop, and for votes. Chain data goes through [`Self::read`].
+    pub const fn client(&self) -> &StatusClient {
+        &self.client
     }
 }
 

@@ -15,7 +15,7 @@ use crate::{findings, t, words};
 const SOON_SECONDS: i64 = 30 * 86_400;
 
 pub(crate) fn page(cx: &Context) -> Page {
-    let all = &cx.scene.certificates;
+    let all = &cx.status.certificates;
     let (shown, pager) = ui::paged(cx, all);
     let mut table = Table::new([
         Column::text(t!(cx, "Holder", "持有者")),
@@ -40,7 +40,7 @@ pub(crate) fn page(cx: &Context) -> Page {
     }
     let list = html! {
         @if table.is_empty() {
-            (ui::empty(t!(cx, "No certificate is issued yet", "尚未签发证书"), ui::command(cx, &format!("{} doctor", cx.scene.place.program()))))
+            (ui::empty(t!(cx, "No certificate is issued yet", "尚未签发证书"), ui::command(cx, &format!("{} doctor", cx.status.platform.program()))))
         } @else { (table) (pager) }
     };
     let body = html! {
@@ -49,12 +49,12 @@ pub(crate) fn page(cx: &Context) -> Page {
                 p { (t!(cx, "That is so during a rollover, until every node has a certificate under the new one.", "轮换期间即是如此，直到所有节点都持有新链证书下的证书。")) }
             }))
         }
-        @for gap in cx.scene.gaps.iter().filter(|it| **it == Gap::CertificateSecrets) { (findings::gap(cx, gap)) }
+        @for gap in cx.status.gaps.iter().filter(|it| **it == Gap::CertificateSecrets) { (findings::gap(cx, gap)) }
         (figures(cx))
         @for list in revocations(cx) { (revoked(cx, list)) }
         (ui::card("certificates", t!(cx, "By their end", "按到期时间排序"), list))
     };
-    let lead = match cx.scene.place {
+    let lead = match cx.status.platform {
         Platform::Machine => {
             html! { (t!(cx, "Those that are due are renewed by the next ", "到达续期时间的证书会在下次运行此命令时续期：")) code { "althing up" } }
         }
@@ -66,7 +66,7 @@ pub(crate) fn page(cx: &Context) -> Page {
 }
 
 fn figures(cx: &Context) -> Markup {
-    let all = &cx.scene.certificates;
+    let all = &cx.status.certificates;
     let due = all.iter().filter(|it| it.renewal_due <= cx.now).count();
     let revoked: usize = revocations(cx)
         .map(|it| it.node_ids.len() + it.agencies.len() + it.serials.len())
@@ -85,7 +85,7 @@ fn figures(cx: &Context) -> Markup {
 /// The figure of the certificate that ends first.
 pub(crate) fn next(cx: &Context) -> Markup {
     let label = t!(cx, "Next certificate ends", "最近到期的证书");
-    let Some(first) = cx.scene.certificates.first() else {
+    let Some(first) = cx.status.certificates.first() else {
         return ui::figure(label, "–", "");
     };
     let tone = state(cx, first).tone;
@@ -94,7 +94,7 @@ pub(crate) fn next(cx: &Context) -> Markup {
 }
 
 fn revocations(cx: &Context) -> impl Iterator<Item = &Revocations> {
-    let consortiums = cx.scene.manifests.iter().flat_map(|it| it.consortiums.values());
+    let consortiums = cx.status.manifests.iter().flat_map(|it| it.consortiums.values());
     consortiums.filter_map(|it| it.spec.revocations.as_ref())
 }
 
@@ -103,7 +103,7 @@ fn revoked(cx: &Context, list: &Revocations) -> Markup {
         let value = html! {
             div.row {
                 @for it in entries.iter().take(ROWS_MAX) {
-                    @let node = it.parse().ok().and_then(|id| cx.scene.node_by_id(&id));
+                    @let node = it.parse().ok().and_then(|id| cx.status.node_by_id(&id));
                     (ui::hash(cx, it, node.map(|node| node.name.as_str()), None))
                 }
                 @if entries.len() > ROWS_MAX { (t!(cx, "and {n} more", "另有 {n} 个", n = entries.len() - ROWS_MAX)) }
@@ -163,7 +163,7 @@ pub(crate) const fn is_of_node(certificate: &Certificate) -> bool {
 }
 
 fn holder(cx: &Context, certificate: &Certificate) -> Markup {
-    let node = cx.scene.node(&certificate.holder).filter(|_| is_of_node(certificate));
+    let node = cx.status.node(&certificate.holder).filter(|_| is_of_node(certificate));
     node.map_or_else(|| ui::name(&certificate.holder), states::node_link)
 }
 

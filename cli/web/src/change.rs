@@ -15,7 +15,7 @@ use crate::{states, t};
 
 /// The name of an account's agency, else the short form of the account.
 pub(crate) fn account(cx: &Context, account: &Address) -> String {
-    let known = cx.scene.index.accounts.iter().find(|(_, it)| *it == account);
+    let known = cx.status.index.accounts.iter().find(|(_, it)| *it == account);
     known.map_or_else(|| ui::short(&account.to_string()), |(name, _)| name.to_string())
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
     let named = |it| account(cx, it);
     match request {
         ChangeRequest::Role(node, role) => {
-            let node = cx.scene.node_label(node);
+            let node = cx.status.node_label(node);
             match role {
                 Role::Sealer => t!(cx, "{node} becomes a sealer", "{node} 成为共识节点"),
                 Role::Observer => t!(cx, "{node} becomes an observer", "{node} 成为观察节点"),
@@ -84,7 +84,7 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
 /// The [`title`], also of a change that is known only from a Group's status.
 pub(crate) fn title_of(cx: &Context, approval: &Approval) -> String {
     let Approval { subject, from, to, .. } = approval;
-    let index = &cx.scene.index;
+    let index = &cx.status.index;
     let of_node = || {
         let mut roles = [Role::Sealer, Role::Observer, Role::Free].into_iter();
         let role = roles.find(|it| value_text(&althing_governance::Value::Role(*it)) == *to)?;
@@ -371,7 +371,7 @@ impl Consequences {
         // Every entry is shown: one that is left out could be the one that matters.
         let list = |entries: &[Grantee]| {
             let name = |entry: &Grantee| match entry {
-                Grantee::Account(it) if cx.scene.index.accounts.values().any(|known| known == it) => account(cx, it),
+                Grantee::Account(it) if cx.status.index.accounts.values().any(|known| known == it) => account(cx, it),
                 other => other.to_string(),
             };
             cx.language.list(&entries.iter().map(name).collect::<Vec<_>>())

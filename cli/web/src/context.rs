@@ -15,7 +15,7 @@ use crate::words::Language;
 /// One request, and the namespace at its time.
 #[derive(Clone, Debug)]
 pub struct Context {
-    pub scene: Arc<NamespaceStatus>,
+    pub status: Arc<NamespaceStatus>,
     /// The last blocks of the groups that have ever answered.
     pub recent: Arc<BTreeMap<GroupId, Recent>>,
     pub address: Address,
@@ -28,9 +28,9 @@ pub struct Context {
 
 impl Context {
     /// A request for `address` in English, at the beginning of 2027 in UTC: for tests of pages.
-    pub fn of(scene: NamespaceStatus, address: &str) -> Self {
+    pub fn of(status: NamespaceStatus, address: &str) -> Self {
         Self {
-            scene: Arc::new(scene),
+            status: Arc::new(status),
             recent: Arc::default(),
             address: Address::parse(address),
             language: Language::English,
@@ -52,7 +52,7 @@ impl Context {
 
     /// The group with the number that a segment or a field gives.
     pub fn group(&self, number: &str) -> Option<&GroupState> {
-        self.scene.group(number.parse::<u32>().ok()?.try_into().ok()?)
+        self.status.group(number.parse::<u32>().ok()?.try_into().ok()?)
     }
 
     /// A time in the zone of this machine, in the notation of `strftime`.

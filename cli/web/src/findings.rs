@@ -1,4 +1,4 @@
-//! The findings of `doctor`, and the parts of a scene that could not be read.
+//! The findings of `doctor`, and the parts of a status that could not be read.
 
 use althing_bridge_types::Cause;
 use althing_cli::doctor::{Finding, Symptom};
@@ -24,24 +24,24 @@ pub(crate) fn list(cx: &Context, findings: &[&Finding]) -> Markup {
     for finding in findings {
         let key = |it: &Finding| (it.symptom.clone(), it.why.clone(), it.commands.clone());
         match items.iter_mut().find(|(first, _)| key(first) == key(finding)) {
-            Some((_, places)) => places.push(&finding.location),
+            Some((_, locations)) => locations.push(&finding.location),
             None => items.push((finding, vec![&finding.location])),
         }
     }
     html! {
         ul.list {
-            @for (finding, places) in items.iter().take(ROWS_MAX) { (item(cx, finding, places)) }
+            @for (finding, locations) in items.iter().take(ROWS_MAX) { (item(cx, finding, locations)) }
             @if items.len() > ROWS_MAX {
                 li.stack {
                     (t!(cx, "This command lists the others too:", "以下命令会列出其余各项："))
-                    (ui::command(cx, &format!("{} doctor", cx.scene.place.program())))
+                    (ui::command(cx, &format!("{} doctor", cx.status.platform.program())))
                 }
             }
         }
     }
 }
 
-fn item(cx: &Context, finding: &Finding, places: &[&str]) -> Markup {
+fn item(cx: &Context, finding: &Finding, locations: &[&str]) -> Markup {
     let details = html! {
         @if cx.language != Language::English { p.strong lang="en" { (finding.what) } }
         // The parser's words may quote a Secret.
@@ -58,7 +58,7 @@ fn item(cx: &Context, finding: &Finding, places: &[&str]) -> Markup {
         li.finding data-key=(finding.location) {
             (ui::icon(tone(finding)))
             div.stack {
-                h3 { span.unseen { (severity) } (ui::name(places.join(", "))) (t!(cx, ": ", "：")) (headline) }
+                h3 { span.unseen { (severity) } (ui::name(locations.join(", "))) (t!(cx, ": ", "：")) (headline) }
                 // Causes quote logs, nodes and the operator, which speak English.
                 @if is_short && cx.language == Language::English { (details) } @else {
                     details { summary { (t!(cx, "Cause and remedy", "原因与处理方法（英文原文）")) } div.stack { (details) } }
@@ -176,7 +176,7 @@ fn in_chinese(symptom: &Symptom) -> String {
 
 /// Without the manifests, a declared change is not known until somebody has voted for it.
 pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
-    cx.scene.gaps.iter().find(|it| matches!(it, Gap::Manifests(_)))?;
+    cx.status.gaps.iter().find(|it| matches!(it, Gap::Manifests(_)))?;
     let text = t!(
         cx,
         "A change that the manifests declare may wait for your vote.",

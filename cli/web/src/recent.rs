@@ -1,4 +1,4 @@
-//! The last blocks of a group and its transactions a second, which the look loop keeps for charts and for the signers' table.
+//! The last blocks of a group and its transactions a second, which the refresh loop keeps for charts and for the signers' table.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -100,11 +100,11 @@ impl Recent {
     pub(crate) async fn follow(
         &mut self,
         backend: &Backend,
-        scene: &NamespaceStatus,
+        status: &NamespaceStatus,
         group: GroupId,
     ) -> anyhow::Result<()> {
         let ask = [("getTotalTransactionCount", json!([group]))];
-        let totals: Vec<Value> = backend.call_all(scene, group, &ask).await?;
+        let totals: Vec<Value> = backend.call_all(status, group, &ask).await?;
         let totals = totals.first().context("no totals")?;
         let height = quantity(&totals["blockNumber"])?;
         let oldest = height.saturating_sub(BLOCKS as u64 - 1).max(1);
@@ -123,7 +123,7 @@ impl Recent {
         });
         let calls: Vec<_> = calls.collect();
         if !calls.is_empty() {
-            let answers: Vec<Value> = backend.call_all(scene, group, &calls).await?;
+            let answers: Vec<Value> = backend.call_all(status, group, &calls).await?;
             let seals = answers.as_chunks().0.iter().map(|[header, count]| seal(header, count));
             self.extend(seals.collect::<anyhow::Result<_>>()?, quantity(&totals["txSum"])?);
         }

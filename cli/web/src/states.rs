@@ -36,7 +36,7 @@ pub fn verdict(cx: &Context, verdict: Verdict) -> State {
 
 pub fn node(cx: &Context, node: &NodeState) -> State {
     let (tone, text) = match node.state {
-        _ if matches!(node.silence, Some(Unreachable::NoAnswer(_))) => (Tone::Bad, t!(cx, "No answer", "无响应")),
+        _ if matches!(node.unreachable, Some(Unreachable::NoAnswer(_))) => (Tone::Bad, t!(cx, "No answer", "无响应")),
         NodeHealth::Ready => (Tone::Good, t!(cx, "Ready", "就绪")),
         NodeHealth::Connected => (Tone::Good, t!(cx, "Connected", "已连接")),
         NodeHealth::Running => (Tone::Warning, t!(cx, "Not ready", "未就绪")),
@@ -97,5 +97,5 @@ pub fn node_link(node: &NodeState) -> Markup {
 /// A link to the node with this nodeID, or the nodeID if no manifest names it.
 pub fn node_by_id(cx: &Context, id: &NodeId) -> Markup {
     let unnamed = || ui::hash(cx, &id.to_string(), None, None);
-    cx.scene.node_by_id(id).map_or_else(unnamed, node_link)
+    cx.status.node_by_id(id).map_or_else(unnamed, node_link)
 }

@@ -154,14 +154,14 @@ impl Archive {
         items.retain(Item::is_kept);
         let mut ranks = BTreeMap::new();
         let mut warnings = Vec::new();
-        for (identity, place) in key_locations(manifests) {
-            let is_it = |item: &Item| item.kind == Kind::Secret && item.metadata.name == place.secret;
+        for (identity, location) in key_locations(manifests) {
+            let is_it = |item: &Item| item.kind == Kind::Secret && item.metadata.name == location.secret;
             let found = items.iter().find(|item| is_it(item));
             let exists = found.is_some();
             if let Some(why) = found.and_then(|item| item.damage(&identity)) {
                 let fault = format!(
                     "the key of {identity} in Secret {} cannot be read ({why})",
-                    place.secret
+                    location.secret
                 );
                 ensure!(
                     identity.kind().is_replaceable(),
@@ -174,15 +174,15 @@ impl Archive {
                 ));
             }
             // A mistyped Node or Agency never gets a key.
-            let is_new = place.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
+            let is_new = location.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
                 exists || is_retired(manifests, &identity) || is_new,
                 "Secret {} with the key of {identity} is missing or not labelled, so the backup would be incomplete; kubectl althing why \
                  says what it waits for",
-                place.secret
+                location.secret
             );
             ranks.insert(
-                place.secret,
+                location.secret,
                 matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_)),
             );
         }

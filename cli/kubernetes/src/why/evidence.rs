@@ -33,9 +33,9 @@ pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject
     let own = secrets
         .into_iter()
         .filter(|(identity, _)| names::owner_of(identity) == *subject);
-    let secrets = own.map(|(_, place)| async move {
-        let found = snapshot::secret(client, namespace, &place.secret).await;
-        (place.secret, found)
+    let secrets = own.map(|(_, location)| async move {
+        let found = snapshot::secret(client, namespace, &location.secret).await;
+        (location.secret, found)
     });
     let secrets = join_all(secrets).await.into_iter().collect();
     let mut related = RelatedObjects {

@@ -93,8 +93,13 @@ pub(crate) async fn findings(
                 reason: one.reason.as_deref().and_then(advice::known),
                 message: one.what,
             };
-            let place = format!("{} {}", one.namespace, one.object);
-            let finding = Finding::problem(place, symptom, one.evidence.join("\n"), one.unblock.unwrap_or_default());
+            let location = format!("{} {}", one.namespace, one.object);
+            let finding = Finding::problem(
+                location,
+                symptom,
+                one.evidence.join("\n"),
+                one.unblock.unwrap_or_default(),
+            );
             let command = format!("kubectl althing why {} -n {}", one.object, one.namespace);
             (subject, finding.mended_by(command))
         });

@@ -21,14 +21,14 @@ const fn is_measured(reason: Reason) -> bool {
 }
 
 /// `found` are the findings so far, some of which quote a condition with better advice.
-pub(super) fn examine(scene: &NamespaceStatus, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
+pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
     let mut findings = vec![];
-    for status in statuses {
-        let is_external = status.facts.source.is_some() && matches!(status.object, ObjectRef::Node(_));
-        for (_, condition) in status.unhealthy_conditions(is_external) {
-            let is_told = |it: &Finding| it.location == status.object.to_string() && it.why == condition.message;
+    for recorded in statuses {
+        let is_external = recorded.facts.source.is_some() && matches!(recorded.object, ObjectRef::Node(_));
+        for (_, condition) in recorded.unhealthy_conditions(is_external) {
+            let is_told = |it: &Finding| it.location == recorded.object.to_string() && it.why == condition.message;
             let is_stalled = condition.kind == ConditionType::Stalled;
-            if found.iter().any(is_told) || !is_stalled && is_outdated(scene, status, condition) {
+            if found.iter().any(is_told) || !is_stalled && is_outdated(status, recorded, condition) {
                 continue;
             }
             let symptom = Symptom::Condition {
@@ -38,9 +38,9 @@ pub(super) fn examine(scene: &NamespaceStatus, statuses: &[ObjectStatus], found:
             let why = format!("the last althing up left it so ({})", condition.reason.as_str());
             let advice = "follow the message, then althing up, which also looks whether it still holds";
             let finding = if is_stalled {
-                Finding::problem(&status.object, symptom, why, advice)
+                Finding::problem(&recorded.object, symptom, why, advice)
             } else {
-                Finding::warning(&status.object, symptom, why, advice)
+                Finding::warning(&recorded.object, symptom, why, advice)
             };
             findings.push(finding.mended_by(UP));
         }
@@ -48,17 +48,17 @@ pub(super) fn examine(scene: &NamespaceStatus, statuses: &[ObjectStatus], found:
     findings
 }
 
-fn is_outdated(scene: &NamespaceStatus, status: &ObjectStatus, condition: &Condition) -> bool {
+fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Condition) -> bool {
     // Votes that were missing then may have come since.
     let is_decided = |name| {
-        let is_read = scene
+        let is_read = status
             .groups
             .iter()
             .any(|it| it.name.as_ref() == Some(name) && it.chain.is_some());
-        let mut changes = status.facts.changes.iter();
-        is_read && changes.any(|it| !it.id.is_empty()) && scene.approvals.iter().all(|it| it.group != *name)
+        let mut changes = recorded.facts.changes.iter();
+        is_read && changes.any(|it| !it.id.is_empty()) && status.approvals.iter().all(|it| it.group != *name)
     };
-    match &status.object {
+    match &recorded.object {
         ObjectRef::Group(name) if condition.reason == Reason::ChainDiffers => is_decided(name),
         // Its agents are asked anew.
         ObjectRef::Bridge(_) => !matches!(
@@ -75,19 +75,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::testing::status::scene;
+    use crate::testing::status::status_of;
     use crate::testing::variants;
 
     #[test]
     fn every_unwell_condition_is_a_finding_or_measured_anew() {
-        let scene = scene(vec![]);
+        let status = status_of(vec![]);
         for kind in variants::<ConditionType>() {
             for (truth, reason) in
                 variants::<ConditionStatus>().flat_map(|it| variants::<Reason>().map(move |reason| (it, reason)))
             {
                 let condition = json!({"type": kind, "status": truth, "reason": reason, "message": "m", "lastTransitionTime": "2026-01-01T00:00:00Z"});
-                let status = json!({"object": {"group": "group-1"}, "conditions": [condition], "facts": {}});
-                let found = examine(&scene, &[serde_json::from_value(status).unwrap()], &[]);
+                let recorded = json!({"object": {"group": "group-1"}, "conditions": [condition], "facts": {}});
+                let found = examine(&status, &[serde_json::from_value(recorded).unwrap()], &[]);
                 let is_asked_for = kind == ConditionType::Suspended || reason == Reason::Suspended;
                 if truth != kind.when_healthy()
                     && !is_asked_for

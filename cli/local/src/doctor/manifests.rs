@@ -40,14 +40,14 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
 }
 
 /// The nodes run on without their manifests, but a declared change is not shown as waiting for a vote.
-pub(super) fn unreadable(scene: &NamespaceStatus) -> Option<Finding> {
-    let why = scene.gaps.iter().find_map(|gap| match gap {
+pub(super) fn unreadable(status: &NamespaceStatus) -> Option<Finding> {
+    let why = status.gaps.iter().find_map(|gap| match gap {
         Gap::Manifests(why) => Some(why),
         _ => None,
     })?;
     let advice = "correct the files, or name their new place with althing up -f DIR; until then, changes that wait for your vote may not be shown";
-    let place = format!("namespace {}", scene.namespace);
-    Some(Finding::warning(place, Symptom::ManifestsUnreadable, why, advice))
+    let location = format!("namespace {}", status.namespace);
+    Some(Finding::warning(location, Symptom::ManifestsUnreadable, why, advice))
 }
 
 /// Its owner believes that the group is closed, or that somebody has a right.
@@ -89,9 +89,9 @@ mod tests {
 
     #[test]
     fn manifests_that_cannot_be_read_are_a_finding() {
-        let mut scene = crate::testing::status::scene(vec![]);
-        assert!(unreadable(&scene).is_none());
-        scene.gaps.push(Gap::Manifests("declared twice".into()));
-        assert_eq!(unreadable(&scene).unwrap().why, "declared twice");
+        let mut status = crate::testing::status::status_of(vec![]);
+        assert!(unreadable(&status).is_none());
+        status.gaps.push(Gap::Manifests("declared twice".into()));
+        assert_eq!(unreadable(&status).unwrap().why, "declared twice");
     }
 }

@@ -19,13 +19,13 @@ use self::snapshot::NodeSnapshot;
 pub(crate) fn examine(
     view: &LocalView,
     observation: &Observation,
-    scene: &NamespaceStatus,
+    status: &NamespaceStatus,
 ) -> anyhow::Result<Vec<Finding>> {
     let mut findings = manifests::examine(&observation.statuses);
-    findings.extend(manifests::unreadable(scene));
-    for node in &view.processes(&scene.namespace)? {
+    findings.extend(manifests::unreadable(status));
+    for node in &view.processes(&status.namespace)? {
         let name = &node.process.node;
-        let Some((report, answer)) = scene.node(name.as_str()).zip(observation.answers.get(name)) else {
+        let Some((report, answer)) = status.node(name.as_str()).zip(observation.answers.get(name)) else {
             continue;
         };
         let snapshot = NodeSnapshot {
@@ -46,6 +46,6 @@ pub(crate) fn examine(
         );
         findings.extend(process::stopped_groups(&snapshot));
     }
-    findings.extend(conditions::examine(scene, &observation.statuses, &findings));
+    findings.extend(conditions::examine(status, &observation.statuses, &findings));
     Ok(findings)
 }

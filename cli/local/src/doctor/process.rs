@@ -29,13 +29,13 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
 
 /// Readiness is served on the metrics port, so it does not prove that the RPC port works.
 fn refuses_clients(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
-    let silence = snapshot.report.silence.as_ref()?;
+    let unreachable = snapshot.report.unreachable.as_ref()?;
     let port = snapshot.node.process.ports.rpc;
     let command = format!("ss -tnp dport = :{port}");
     let finding = Finding::problem(
         format!("{}, rpc port {port}", snapshot.name()),
         Symptom::RefusesClients { port },
-        silence.message(),
+        unreachable.message(),
         format!(
             "look for a program that holds its connections ({command}) and stop it; the node's groups go on meanwhile"
         ),
@@ -78,11 +78,11 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
 }
 
 fn silent(snapshot: &NodeSnapshot<'_>, pid: u32) -> Finding {
-    let silence = snapshot.report.silence.as_ref();
+    let unreachable = snapshot.report.unreachable.as_ref();
     let finding = Finding::problem(
         snapshot.name(),
         Symptom::Silent { pid },
-        silence.map_or("its /readyz gives no answer", |it| it.message()),
+        unreachable.map_or("its /readyz gives no answer", |it| it.message()),
         format!("it may still be opening its data; if it stays so, stop it (kill {pid}) and run althing up again"),
     );
     finding.mended_by(format!("kill {pid}")).mended_by(UP)

@@ -15,10 +15,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Whether there are any agents. One that is late or has a problem is no error here: the Bridge's conditions then name it.
 pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {
     let started = Instant::now();
-    let lookouts = namespace::clients(view)?;
+    let clients = namespace::clients(view)?;
     loop {
-        let scenes = StatusClient::fetch_all(&lookouts).await?;
-        let bridges = || scenes.iter().flat_map(|scene| &scene.bridges);
+        let statuses = StatusClient::fetch_all(&clients).await?;
+        let bridges = || statuses.iter().flat_map(|status| &status.bridges);
         let waits: Vec<_> = bridges().filter_map(awaited).collect();
         if waits.is_empty() || started.elapsed() > timeout {
             return Ok(bridges().flat_map(|it| &it.signers).any(|it| it.log.is_some()));
@@ -45,7 +45,7 @@ pub(super) fn undeclared(view: &LocalView, manifests: &Manifests) -> BTreeSet<St
 
 fn awaited(bridge: &BridgeState) -> Option<String> {
     let late = (bridge.signers.iter())
-        .filter(|it| it.state == AgentHealth::Starting || matches!(it.silence, Some(Unreachable::NoAnswer(_))));
+        .filter(|it| it.state == AgentHealth::Starting || matches!(it.unreachable, Some(Unreachable::NoAnswer(_))));
     let late: Vec<_> = late.map(|it| it.agency.as_str()).collect();
     if !late.is_empty() {
         return Some(format!("bridge {} starts at {}", bridge.name, late.join(", ")));

@@ -115,18 +115,18 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     }
     progress.finish();
     applied?;
-    let scenes = StatusClient::fetch_all(&namespace::clients(&view)?).await?;
+    let statuses = StatusClient::fetch_all(&namespace::clients(&view)?).await?;
     output::text(&match global.output {
-        Format::Json => render::json(&scenes)?,
-        Format::Table => summary(&scenes),
+        Format::Json => render::json(&statuses)?,
+        Format::Table => summary(&statuses),
     })?;
-    check_not_halted(&scenes)?;
+    check_not_halted(&statuses)?;
     Ok(remaining.stalled.is_empty())
 }
 
 /// Fails if a declared group has halted on an own node.
-fn check_not_halted(scenes: &[NamespaceStatus]) -> anyhow::Result<()> {
-    let halted = render::own_nodes(scenes).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
+fn check_not_halted(statuses: &[NamespaceStatus]) -> anyhow::Result<()> {
+    let halted = render::own_nodes(statuses).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
     let names: Vec<_> = halted.map(|node| node.name.as_str()).collect();
     anyhow::ensure!(
         names.is_empty(),
@@ -137,16 +137,16 @@ fn check_not_halted(scenes: &[NamespaceStatus]) -> anyhow::Result<()> {
 }
 
 /// The groups, and where to look next.
-fn summary(scenes: &[NamespaceStatus]) -> String {
-    let ready = render::own_nodes(scenes).filter(|node| node.state == NodeHealth::Ready);
+fn summary(statuses: &[NamespaceStatus]) -> String {
+    let ready = render::own_nodes(statuses).filter(|node| node.state == NodeHealth::Ready);
     let ready = ready.count();
-    let all = render::own_nodes(scenes).count();
-    let mut groups = render::group_tables(scenes, COLUMNS, Painter::for_stdout());
-    let bridges = render::bridges(scenes, COLUMNS, Painter::for_stdout());
+    let all = render::own_nodes(statuses).count();
+    let mut groups = render::group_tables(statuses, COLUMNS, Painter::for_stdout());
+    let bridges = render::bridges(statuses, COLUMNS, Painter::for_stdout());
     if !bridges.is_empty() {
         groups = format!("{groups}\n{bridges}");
     }
-    for group in scenes.iter().flat_map(|scene| &scene.groups) {
+    for group in statuses.iter().flat_map(|status| &status.groups) {
         if !group.declared && !group.live.is_empty() {
             groups += &format!(
                 "\nGroup {} has no manifest and keeps running: removing a manifest stops no ledger. To stop it, see althing doctor.\n",
@@ -154,7 +154,7 @@ fn summary(scenes: &[NamespaceStatus]) -> String {
             );
         }
     }
-    let suspended = match render::own_nodes(scenes)
+    let suspended = match render::own_nodes(statuses)
         .filter(|node| node.state == NodeHealth::Suspended)
         .count()
     {
@@ -194,15 +194,15 @@ fn declares_changes(manifests: &Manifests) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::status::{node, scene};
+    use crate::testing::status::{node, status_of};
 
     #[test]
     fn halted_node_fails_the_command() {
-        let mut scenes = [scene(vec![node("a", Some(7), &["a"])])];
-        check_not_halted(&scenes).unwrap();
-        scenes[0].nodes[0].groups[0].halted = true;
+        let mut statuses = [status_of(vec![node("a", Some(7), &["a"])])];
+        check_not_halted(&statuses).unwrap();
+        statuses[0].nodes[0].groups[0].halted = true;
         assert!(
-            check_not_halted(&scenes)
+            check_not_halted(&statuses)
                 .unwrap_err()
                 .to_string()
                 .contains("halted on a;")

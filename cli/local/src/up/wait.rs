@@ -27,18 +27,18 @@ pub(super) async fn for_first_blocks(
 ) -> anyhow::Result<()> {
     let started = Instant::now();
     let mut senders = BTreeMap::<_, Sender>::new();
-    let lookouts = namespace::clients(view)?;
+    let clients = namespace::clients(view)?;
     let mut copied = 0;
     let mut last_copied = started;
     loop {
-        let scenes = StatusClient::fetch_all(&lookouts).await?;
-        let groups = scenes
+        let statuses = StatusClient::fetch_all(&clients).await?;
+        let groups = statuses
             .iter()
-            .flat_map(|scene| scene.groups.iter().map(move |it| (scene, it)));
+            .flat_map(|status| status.groups.iter().map(move |it| (status, it)));
         // A group that no manifest declares is not waited for, and is sent nothing. Nor is one that lists none of the nodes here.
         let (outside, inside): (Vec<_>, Vec<_>) = groups
             .filter(|(_, group)| group.declared)
-            .partition(|(scene, group)| scene.hosts(group.id).all(|(_, member)| member.is_outside()));
+            .partition(|(status, group)| status.hosts(group.id).all(|(_, member)| member.is_outside()));
         for (_, group) in &inside {
             let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
             let Some(height) = sender.height_to_leave(group, Instant::now()) else {
@@ -48,9 +48,9 @@ pub(super) async fn for_first_blocks(
                 sender.last = Some((height, Instant::now()));
             }
         }
-        let missing = missing(&scenes, inside.iter().map(|(_, group)| *group));
+        let missing = missing(&statuses, inside.iter().map(|(_, group)| *group));
         if missing.is_empty() {
-            let mut members = render::own_nodes(&scenes).flat_map(|node| &node.groups);
+            let mut members = render::own_nodes(&statuses).flat_map(|node| &node.groups);
             if members.all(|member| member.height.is_some() || member.is_outside() || !member.declared)
                 || started.elapsed() > GROUP_START_TIMEOUT
             {
@@ -65,7 +65,7 @@ pub(super) async fn for_first_blocks(
             continue;
         }
         // A takeover of a large state may take longer than the timeout.
-        let members = render::own_nodes(&scenes).flat_map(|node| &node.groups);
+        let members = render::own_nodes(&statuses).flat_map(|node| &node.groups);
         let percents = members.filter_map(|member| member.store.as_ref()?.percent);
         if std::mem::replace(&mut copied, percents.map(u64::from).sum::<u64>()) < copied {
             last_copied = Instant::now();
@@ -127,8 +127,8 @@ async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
 }
 
 /// Describes the conditions that are not met yet.
-fn missing<'a>(scenes: &[NamespaceStatus], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
-    let nodes = render::own_nodes(scenes).filter(|node| !node.state.is_as_declared());
+fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
+    let nodes = render::own_nodes(statuses).filter(|node| !node.state.is_as_declared());
     let nodes = nodes.map(|node| match &node.not_ready {
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
         _ => format!("{} is {}", node.name, node.state.as_str()),
@@ -150,10 +150,10 @@ fn missing<'a>(scenes: &[NamespaceStatus], groups: impl Iterator<Item = &'a Grou
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::status::{node, scene};
+    use crate::testing::status::{node, status_of};
 
     fn group(height: u64, live: usize) -> GroupState {
-        let mut group = scene(vec![node("a", Some(height), &["a", "b", "c", "d"])])
+        let mut group = status_of(vec![node("a", Some(height), &["a", "b", "c", "d"])])
             .groups
             .remove(0);
         group.live = group.sealers[..live].to_vec();

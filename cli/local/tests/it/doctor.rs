@@ -120,9 +120,12 @@ fn doctor_blames_no_log_when_a_node_was_killed() {
 fn a_taken_port_is_explained_by_doctor_and_up_with_who_has_it() {
     let sample = Sample::new();
     let holder = TcpListener::bind(("127.0.0.1", P2P + sample.offset)).unwrap();
-    let place = format!("node-0, p2p port {}", P2P + sample.offset);
+    let location = format!("node-0, p2p port {}", P2P + sample.offset);
     let own = format!("process {}", std::process::id());
-    assert_says(&sample.doctor(), &[&place, "the port is taken", &own, "spec.p2p.port"]);
+    assert_says(
+        &sample.doctor(),
+        &[&location, "the port is taken", &own, "spec.p2p.port"],
+    );
     drop(holder);
     assert!(!sample.doctor().contains("the port is taken"));
 }

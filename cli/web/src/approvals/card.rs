@@ -28,7 +28,7 @@ pub(super) fn card(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Markup {
     let body = html! {
         p.muted { (origin(cx, open)) }
         (open.consequences.render(cx))
-        (hindrances(cx, open))
+        (blockers(cx, open))
         @if !seats.is_empty() { (seats) }
     };
     let title = html! { a.plain href=(open.href()) { (open.title) } };
@@ -47,7 +47,7 @@ fn origin(cx: &Context, open: &Open<'_>) -> String {
             it = cx.language.list(names)
         ),
     };
-    let namespace = &cx.scene.namespace;
+    let namespace = &cx.status.namespace;
     let declared = if approval.declared {
         t!(
             cx,
@@ -70,7 +70,7 @@ fn seats(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Table {
         Column::text(t!(cx, "Weight", "权重")),
         Column::text(t!(cx, "Vote", "投票")),
     ];
-    let is_offered = |offer: &Offer<'_>| has_buttons && open.hindrance(cx, offer).is_none();
+    let is_offered = |offer: &Offer<'_>| has_buttons && open.blocker(cx, offer).is_none();
     if open.offers().any(|it| is_offered(&it)) {
         columns.push(Column::number(t!(cx, "Action", "操作")));
     }
@@ -79,7 +79,7 @@ fn seats(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Table {
         return table;
     };
     let state = &chain.governance;
-    let account_of = |offer: &Offer<'_>| cx.scene.index.accounts.get(offer.agency).copied();
+    let account_of = |offer: &Offer<'_>| cx.status.index.accounts.get(offer.agency).copied();
     let offer_of = |account: Address| open.offers().find(|it| account_of(it) == Some(account));
     let mut seats = state.seats().clone();
     // Without a committee, every own agency may decide.
@@ -134,12 +134,12 @@ fn given(cx: &Context, open: &Open<'_>, vote: &Vote) -> Markup {
 }
 
 /// Says why buttons are missing.
-fn hindrances(cx: &Context, open: &Open<'_>) -> Markup {
+fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
     let group = &open.approval.group;
     if open.approval.ballot.is_none() {
         let why = html! {
             p { (t!(cx, "This is the operator's last report. A vote needs the chain's state, which no node has given.", "这是控制器最近一次的报告。投票需要链上状态，但没有节点返回。")) }
-            @if cx.scene.gaps.contains(&Gap::PortForward) {
+            @if cx.status.gaps.contains(&Gap::PortForward) {
                 p { (t!(cx, "Ask the cluster's administrator for this right: ", "请向集群管理员申请此权限：")) code { "create pods/portforward" } }
             }
         };
@@ -147,9 +147,9 @@ fn hindrances(cx: &Context, open: &Open<'_>) -> Markup {
     }
     let found: Vec<_> = open
         .offers()
-        .filter_map(|it| Some((it.agency, open.hindrance(cx, &it)?)))
+        .filter_map(|it| Some((it.agency, open.blocker(cx, &it)?)))
         .collect();
-    let own = cx.scene.agencies.iter().filter(|it| it.is_own);
+    let own = cx.status.agencies.iter().filter(|it| it.is_own);
     let unseated = own.filter(|agency| open.offers().all(|it| *it.agency != agency.name));
     let unseated: Vec<_> = unseated.map(|it| it.name.as_str()).collect();
     let refusal = found.iter().find_map(|(_, it)| match it {
@@ -157,7 +157,7 @@ fn hindrances(cx: &Context, open: &Open<'_>) -> Markup {
         _ => None,
     });
     let secret = |agency| {
-        cx.scene.gaps.iter().find_map(|gap| match gap {
+        cx.status.gaps.iter().find_map(|gap| match gap {
             Gap::GovernanceKey { agency: of, secret } if of == agency => Some(secret),
             _ => None,
         })

@@ -34,7 +34,7 @@ pub(crate) fn route(cx: &Context) -> Answer {
 }
 
 fn list(cx: &Context) -> Page {
-    let all = &cx.scene.approvals;
+    let all = &cx.status.approvals;
     let from = cx
         .address
         .query
@@ -70,7 +70,7 @@ fn list(cx: &Context) -> Page {
 fn nothing(cx: &Context) -> Markup {
     let is_unknown = |group: &&GroupState| group.chain.is_none();
     let unknown: Vec<_> = cx
-        .scene
+        .status
         .groups
         .iter()
         .filter(is_unknown)
@@ -102,7 +102,7 @@ fn nothing(cx: &Context) -> Markup {
 /// The changes of roles that have their votes, and wait for their next step.
 fn under_way(cx: &Context) -> Markup {
     let pending = |group: &GroupState| group.chain.as_ref().map(|it| it.governance.pending(it.now));
-    let groups = cx.scene.groups.iter();
+    let groups = cx.status.groups.iter();
     let all = groups.flat_map(|group| pending(group).into_iter().flatten().map(move |it| (group, it)));
     let all: Vec<_> = all.take(ui::ROWS_MAX).collect();
     let list = html! {
@@ -127,7 +127,7 @@ fn obstacle(cx: &Context, pending: &PendingChange) -> String {
             cx,
             "It waits until {node} runs the group, has caught up and proves that it lives.",
             "等待 {node} 运行该群组、完成同步并证明在线。",
-            node = cx.scene.node_label(&node)
+            node = cx.status.node_label(&node)
         ),
         Some(BlockedReason::Quorum { live, needed }) => t!(
             cx,
@@ -169,7 +169,7 @@ fn committees(cx: &Context) -> Markup {
     };
     let list = html! {
         ul.list {
-            @for group in cx.scene.groups.iter().take(ui::ROWS_MAX) {
+            @for group in cx.status.groups.iter().take(ui::ROWS_MAX) {
                 li.stack.tight {
                     div.spread {
                         h3 { (ui::name(group.label())) }

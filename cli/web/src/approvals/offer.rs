@@ -34,11 +34,11 @@ pub(super) enum VoteBlocker {
 
 impl<'a> Open<'a> {
     pub(super) fn find(cx: &'a Context, id: ChangeId) -> Option<Self> {
-        Self::of(cx, cx.scene.approvals.iter().find(|it| it.id == id)?)
+        Self::of(cx, cx.status.approvals.iter().find(|it| it.id == id)?)
     }
 
     pub(super) fn of(cx: &'a Context, approval: &'a Approval) -> Option<Self> {
-        let group = cx.scene.group(approval.group_id)?;
+        let group = cx.status.group(approval.group_id)?;
         let request = approval.ballot.as_ref().map(|it| &it.request);
         let effect = approval.effect.as_ref();
         let mut consequences = effect
@@ -85,9 +85,9 @@ impl<'a> Open<'a> {
         of(&self.approval.may_vote, false).chain(of(&self.approval.may_withdraw, true))
     }
 
-    pub(super) fn hindrance(&self, cx: &Context, offer: &Offer<'_>) -> Option<VoteBlocker> {
+    pub(super) fn blocker(&self, cx: &Context, offer: &Offer<'_>) -> Option<VoteBlocker> {
         if !cx
-            .scene
+            .status
             .agencies
             .iter()
             .any(|it| it.name == *offer.agency && it.may_sign)
@@ -98,7 +98,7 @@ impl<'a> Open<'a> {
             return Some(VoteBlocker::NoQuorum);
         }
         let chain = self.group.chain.as_ref()?;
-        let account = cx.scene.index.accounts.get(offer.agency)?;
+        let account = cx.status.index.accounts.get(offer.agency)?;
         let ballot = self.approval.ballot.as_ref().filter(|_| !offer.is_withdrawal)?;
         let trial = chain
             .governance
@@ -114,15 +114,15 @@ impl<'a> Open<'a> {
         let offer = self
             .offers()
             .find(|it| it.agency.as_str() == agency && it.verb() == verb)?;
-        self.hindrance(cx, &offer).is_none().then_some(offer)
+        self.blocker(cx, &offer).is_none().then_some(offer)
     }
 
     /// The name that a person types to approve a dangerous change.
     pub(super) fn name_to_type(&self, cx: &Context, offer: &Offer<'_>) -> Option<String> {
         let name = match &self.approval.ballot.as_ref()?.request {
-            ChangeRequest::Role(node, _) => cx.scene.node_by_id(node).map(|it| it.name.to_string()),
+            ChangeRequest::Role(node, _) => cx.status.node_by_id(node).map(|it| it.name.to_string()),
             ChangeRequest::Weight(account, _) => {
-                let agency = cx.scene.agencies.iter().find(|it| it.account == Some(*account));
+                let agency = cx.status.agencies.iter().find(|it| it.account == Some(*account));
                 agency.map(|it| it.name.to_string())
             }
             _ => None,
@@ -136,7 +136,7 @@ impl<'a> Open<'a> {
     pub(super) fn footing(&self, cx: &Context, offer: &Offer<'_>) -> String {
         let voted_in = || {
             let subject = self.approval.ballot.as_ref()?.request.subject();
-            let account = cx.scene.index.accounts.get(offer.agency)?;
+            let account = cx.status.index.accounts.get(offer.agency)?;
             Some(
                 self.group
                     .chain
@@ -162,12 +162,12 @@ impl<'a> Open<'a> {
 
     /// The same vote at the command line.
     pub(super) fn command(&self, cx: &Context, offer: &Offer<'_>) -> String {
-        let program = cx.scene.place.program();
+        let program = cx.status.platform.program();
         let id = short(&self.approval.id);
         let withdraw = if offer.is_withdrawal { " --withdraw" } else { "" };
         format!(
             "{program} vote {id} --as {}{withdraw} -n {}",
-            offer.agency, cx.scene.namespace
+            offer.agency, cx.status.namespace
         )
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> 
     let approval = open.approval;
     let name = open.name_to_type(cx, offer);
     let seats = cx
-        .scene
+        .status
         .agencies
         .iter()
         .find(|it| it.name == *agency)
@@ -95,7 +95,11 @@ pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> 
 
 /// Whether the operator, or `althing up`, casts this vote without a person.
 fn is_voted_by_manifest(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> bool {
-    let agency = cx.scene.manifests.as_ref().and_then(|it| it.agencies.get(offer.agency));
+    let agency = cx
+        .status
+        .manifests
+        .as_ref()
+        .and_then(|it| it.agencies.get(offer.agency));
     let entry = open.approval.ballot.as_ref().map(|it| Entry {
         field: String::new(),
         request: it.request.clone(),
@@ -115,8 +119,8 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
     let Ok(id) = id.parse::<ChangeId>() else {
         return Ok(Answer::NotFound);
     };
-    // The scene that all pages share may be older than a vote from another tab.
-    let cx = &look_again(cx, backend).await?;
+    // The status that all pages share may be older than a vote from another tab.
+    let cx = &fetch_again(cx, backend).await?;
     let refuse = |why: String| {
         let notice = ui::callout(
             Tone::Bad,
@@ -149,18 +153,18 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
         ));
     }
     // The call names this look's block, so the chain refuses it if the vote or the committee changes on its way (ADR 0030).
-    let act = althing_cli::vote::act(&cx.scene, open.approval, offer.agency, offer.is_withdrawal)?;
-    let hash = backend.lookout().submit(&cx.scene, &act).await?;
+    let act = althing_cli::vote::act(&cx.status, open.approval, offer.agency, offer.is_withdrawal)?;
+    let hash = backend.client().submit(&cx.status, &act).await?;
     let receipt = tokio::time::timeout(TIMEOUT, receipt(cx, backend, &open, hash))
         .await
         .ok();
-    let after = look_again(cx, backend).await.unwrap_or_else(|_| cx.clone());
+    let after = fetch_again(cx, backend).await.unwrap_or_else(|_| cx.clone());
     Ok(result(&after, &open, &offer, hash, receipt.as_ref()).into())
 }
 
-async fn look_again(cx: &Context, backend: &Backend) -> anyhow::Result<Context> {
-    let scene = Arc::new(backend.lookout().glance().await.context("look at the namespace")?);
-    Ok(Context { scene, ..cx.clone() })
+async fn fetch_again(cx: &Context, backend: &Backend) -> anyhow::Result<Context> {
+    let status = Arc::new(backend.client().fetch().await.context("look at the namespace")?);
+    Ok(Context { status, ..cx.clone() })
 }
 
 /// The block of a transaction, and its governance events. A call that the chain refuses has none.
@@ -174,7 +178,7 @@ async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -
     let request = jsonrpc::request("eth_getTransactionReceipt", json!([hash]));
     loop {
         let answer = backend
-            .read(&cx.scene, open.group.id, &request)
+            .read(&cx.status, open.group.id, &request)
             .await
             .unwrap_or_default();
         if let Some(height) = history::quantity(&answer["result"]["blockNumber"]) {
@@ -185,12 +189,12 @@ async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -
     }
 }
 
-/// `cx` has the scene after the vote, and `before` the change as it was voted on.
+/// `cx` has the status after the vote, and `before` the change as it was voted on.
 fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receipt: Option<&Receipt>) -> Page {
     let agency = offer.agency;
     let id = before.approval.id;
     let has = |is_it: &dyn Fn(&GovernanceEvent) -> bool| {
-        receipt.is_some_and(|it| it.records.iter().any(|it| is_it(&it.deed)))
+        receipt.is_some_and(|it| it.records.iter().any(|it| is_it(&it.event)))
     };
     let (tone, title) = if receipt.is_none() {
         (

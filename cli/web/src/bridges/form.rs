@@ -128,7 +128,7 @@ fn command(view: View<'_>, origin: Side, order: Option<&Order>) -> String {
     let to = order.and_then(|it| it.recipient).map(|it| format!(" --to {it}"));
     let verb = verb(origin);
     let name = &view.bridge.name;
-    let program = view.cx.scene.place.program();
+    let program = view.cx.status.platform.program();
     let to = to.unwrap_or_default();
     format!("{program} bridge {verb} {amount} --bridge {name} --key FILE{to}")
 }

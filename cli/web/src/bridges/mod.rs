@@ -20,7 +20,7 @@ use crate::ui::{self, Tone};
 use crate::{t, words};
 
 pub(crate) fn route(cx: &Context) -> Answer {
-    let bridges = &cx.scene.bridges;
+    let bridges = &cx.status.bridges;
     let found = match cx.path()[1..] {
         [] if bridges.is_empty() => return none(cx).into(),
         [] => bridges.first(),
@@ -83,11 +83,11 @@ fn page(cx: &Context, bridge: &BridgeState) -> Page {
             (ui::name(view.chain_name(Side::Foreign))) " ⇄ " (ui::name(view.chain_name(Side::Home)))
         }
     };
-    let others = cx.scene.bridges.iter().map(|it| {
+    let others = cx.status.bridges.iter().map(|it| {
         let href = format!("/bridges/{}", it.name);
         (ui::name(it.name.as_str()), href, it.name == bridge.name)
     });
-    let tabs = html! { @if cx.scene.bridges.len() > 1 { (ui::tabs(&t!(cx, "Bridges", "跨链桥"), others)) } };
+    let tabs = html! { @if cx.status.bridges.len() > 1 { (ui::tabs(&t!(cx, "Bridges", "跨链桥"), others)) } };
     let title = t!(cx, "Bridge {name}", "跨链桥 {name}", name = bridge.name);
     Page::new(Section::Bridges, title, body).lead(lead).actions(tabs)
 }
@@ -96,14 +96,14 @@ fn page(cx: &Context, bridge: &BridgeState) -> Page {
 fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
     let (title, line) = if bridge.verdict == BridgeVerdict::NotDeployed {
         let title = t!(cx, "The contracts are not deployed", "合约尚未部署");
-        let program = cx.scene.place.program();
+        let program = cx.status.platform.program();
         (
             title,
             format!("{program} bridge deploy --bridge {} --key FILE", bridge.name),
         )
     } else {
         let title = t!(cx, "No agent reports both chains", "没有代理报告两条链的状态");
-        (title, format!("{} doctor", cx.scene.place.program()))
+        (title, format!("{} doctor", cx.status.platform.program()))
     };
     let help = html! { @if let Some(why) = &bridge.obstacle { p { (ui::foreign(why)) } } (ui::command(cx, &line)) };
     ui::card("unread", t!(cx, "Transfers", "转账记录"), ui::empty(title, help))
@@ -144,7 +144,7 @@ fn figures(cx: &Context, bridge: &BridgeState) -> Markup {
 }
 
 /// The card of the overview; nothing without a bridge.
-pub(crate) fn glance(cx: &Context) -> Markup {
+pub(crate) fn overview_card(cx: &Context) -> Markup {
     let item = |bridge: &BridgeState| {
         let locked = View::of(cx, bridge).zip(bridge.sums);
         html! {
@@ -157,6 +157,6 @@ pub(crate) fn glance(cx: &Context) -> Markup {
             }
         }
     };
-    let list = html! { ul.list { @for it in cx.scene.bridges.iter().take(ui::ROWS_MAX) { (item(it)) } } };
-    html! { @if !cx.scene.bridges.is_empty() { (ui::card("bridges", t!(cx, "Bridges", "跨链桥"), list)) } }
+    let list = html! { ul.list { @for it in cx.status.bridges.iter().take(ui::ROWS_MAX) { (item(it)) } } };
+    html! { @if !cx.status.bridges.is_empty() { (ui::card("bridges", t!(cx, "Bridges", "跨链桥"), list)) } }
 }

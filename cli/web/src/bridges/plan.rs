@@ -295,7 +295,7 @@ mod tests {
 
     fn plan(query: &str) -> Value {
         let cx = context(&format!("/bridges/rlc?{query}"));
-        transfer(View::of(&cx, &cx.scene.bridges[0]).unwrap(), SENDER)
+        transfer(View::of(&cx, &cx.status.bridges[0]).unwrap(), SENDER)
     }
 
     fn decoded<T: SolCall>(step: &Value) -> T {

@@ -27,9 +27,9 @@ fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {
             ..ChainStatus::default()
         }
     };
-    let mut scene = crate::network::tests::consortium(3);
-    scene.bridges.push(BridgeState {
-        namespace: scene.namespace.clone(),
+    let mut status = crate::network::tests::consortium(3);
+    status.bridges.push(BridgeState {
+        namespace: status.namespace.clone(),
         name: BridgeName::new("rlc").unwrap(),
         group: Some("group-1".to_owned()),
         foreign_group: None,
@@ -47,11 +47,11 @@ fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {
         changes: vec![],
         transfers: vec![],
     });
-    Context::of(scene, address)
+    Context::of(status, address)
 }
 
 fn body(cx: &Context) -> String {
-    super::page(cx, &cx.scene.bridges[0]).body.0
+    super::page(cx, &cx.status.bridges[0]).body.0
 }
 
 #[test]

@@ -44,7 +44,7 @@ impl<'a> View<'a> {
             Side::Foreign => self.bridge.foreign_group.as_deref()?,
             Side::Home => self.bridge.group.as_deref()?,
         };
-        let mut groups = self.cx.scene.groups.iter();
+        let mut groups = self.cx.status.groups.iter();
         groups.find(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name))
     }
 

@@ -260,7 +260,7 @@ fn signers(view: View<'_>, header: &Header) -> Markup {
         );
     }
     let row = |(index, id): (u64, _)| {
-        let agency = view.cx.scene.node_by_id(id).and_then(|node| node.agency.as_ref());
+        let agency = view.cx.status.node_by_id(id).and_then(|node| node.agency.as_ref());
         html! {
             li.spread {
                 span.row { (view.node(id)) @if let Some(agency) = agency { span.muted.small { (ui::name(agency.as_str())) } } }
@@ -276,7 +276,7 @@ fn signers(view: View<'_>, header: &Header) -> Markup {
         }
     };
     let mut sealers: Vec<_> = (0..).zip(&header.sealer_list).collect();
-    sealers.sort_by_cached_key(|(_, id)| view.cx.scene.node_label(id));
+    sealers.sort_by_cached_key(|(_, id)| view.cx.status.node_label(id));
     let rows = fitting(sealers.into_iter().map(row), 80_000);
     html! {
         ul.list { @for row in &rows { (row) } }

@@ -116,11 +116,11 @@ pub(super) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64
     U256::deserialize(deserializer).map(|number| number.saturating_to())
 }
 
-/// One group of a scene.
+/// One group of a status.
 #[derive(Clone, Copy)]
 pub(super) struct Chain<'a> {
     pub backend: &'a Backend,
-    pub scene: &'a NamespaceStatus,
+    pub status: &'a NamespaceStatus,
     pub group: &'a GroupState,
 }
 
@@ -135,7 +135,7 @@ impl Chain<'_> {
         let id = self.group.id;
         let mut answers = Answers::new(requests);
         if let Some(body) = answers.open_requests() {
-            answers.accept(self.backend.read(self.scene, id, &body).await?)?;
+            answers.accept(self.backend.read(self.status, id, &body).await?)?;
         }
         for node in self.other_members() {
             let Some(body) = answers.open_requests() else { break };
@@ -148,7 +148,7 @@ impl Chain<'_> {
 
     /// Returns the namespace's running members other than the source, those with the most blocks first.
     fn other_members(&self) -> Vec<&NodeName> {
-        let mut hosts: Vec<_> = self.scene.hosts(self.group.id).collect();
+        let mut hosts: Vec<_> = self.status.hosts(self.group.id).collect();
         hosts.retain(|(_, member)| member.height.is_some() && !member.is_outside() && !member.halted);
         hosts.sort_by_key(|(_, member)| member.lag);
         let names = hosts.into_iter().map(|(node, _)| &node.name);

@@ -165,14 +165,14 @@ fn files(view: View<'_>, matched: &[(Address, String)]) -> Markup {
     html! {
         @if !items.is_empty() { ul.list { @for item in &items { (item) } } }
         (view.left_out(files.len() - items.len()))
-        @if view.cx.scene.place == Platform::Machine {
+        @if view.cx.status.platform == Platform::Machine {
             p.muted { (t!(view, "Calls and events are decoded with the files in this folder: plain ABIs, and artifacts of Foundry or Hardhat.", "调用和事件按此目录中的文件解码：可以是纯 ABI，也可以是 Foundry 或 Hardhat 的编译产物。")) }
-            @let source = view.cx.scene.source.as_deref().and_then(|it| if it.is_file() { it.parent() } else { Some(it) });
+            @let source = view.cx.status.source.as_deref().and_then(|it| if it.is_file() { it.parent() } else { Some(it) });
             @let folder = source.map_or_else(|| "contracts".into(), |it| it.join("contracts"));
             (ui::command(view.cx, &format!("mkdir -p {0} && cp out/Token.sol/Token.json {0}", folder.display())))
         } @else {
             p.muted { (t!(view, "Calls and events are decoded with the entries of each labelled ConfigMap: plain ABIs, and artifacts of Foundry or Hardhat.", "调用和事件按带标签的 ConfigMap 解码：可以是纯 ABI，也可以是 Foundry 或 Hardhat 的编译产物。")) }
-            @let namespace = &view.cx.scene.namespace;
+            @let namespace = &view.cx.status.namespace;
             (ui::command(view.cx, &format!("kubectl -n {namespace} create configmap abi --from-file=Token.json && kubectl -n {namespace} label configmap abi althing.dev/abi=true")))
         }
     }

@@ -36,7 +36,7 @@ use view::{Tab, View, group_name};
 /// Answers `/explorer`, `/search`, `/tx/…` and `/groups/…`.
 pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> anyhow::Result<Answer> {
     let path = cx.path();
-    let groups = &cx.scene.groups;
+    let groups = &cx.status.groups;
     let (group, rest) = match path[..] {
         ["search"] => {
             return Ok(search::page(cx, backend, memory, cx.address.query.get("q").unwrap_or_default()).await);
@@ -64,7 +64,7 @@ pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> a
     }
     let chain = Chain {
         backend,
-        scene: &cx.scene,
+        status: &cx.status,
         group,
     };
     match *rest {

@@ -55,14 +55,14 @@ struct Hit {
     kind: String,
     label: String,
     /// The group that has it.
-    place: Option<String>,
+    location: Option<String>,
     href: String,
     /// False for a part of a name, and for an address or an ABI file of which a group shows no sign.
     is_exact: bool,
 }
 
 /// Nodes, agencies and groups.
-fn in_scene(cx: &Context, text: &str) -> Vec<Hit> {
+fn in_status(cx: &Context, text: &str) -> Vec<Hit> {
     let text = text.to_lowercase();
     let digits = text.strip_prefix("0x").unwrap_or(&text);
     let mut hits = Vec::new();
@@ -72,13 +72,13 @@ fn in_scene(cx: &Context, text: &str) -> Vec<Hit> {
             hits.push(Hit {
                 kind,
                 label,
-                place: None,
+                location: None,
                 href,
                 is_exact,
             });
         }
     };
-    for node in &cx.scene.nodes {
+    for node in &cx.status.nodes {
         let has_id =
             digits.len() >= NODE_DIGITS_MIN && node.node_id.is_some_and(|id| id.to_string().starts_with(digits));
         offer(
@@ -88,7 +88,7 @@ fn in_scene(cx: &Context, text: &str) -> Vec<Hit> {
             has_id,
         );
     }
-    for agency in &cx.scene.agencies {
+    for agency in &cx.status.agencies {
         offer(
             t!(cx, "Agency", "机构"),
             agency.name.to_string(),
@@ -96,7 +96,7 @@ fn in_scene(cx: &Context, text: &str) -> Vec<Hit> {
             false,
         );
     }
-    for group in &cx.scene.groups {
+    for group in &cx.status.groups {
         offer(
             t!(cx, "Group", "群组"),
             group_name(cx, group),
@@ -111,7 +111,7 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
     let hit = |kind: String, label: String, rest: String| Hit {
         kind,
         label,
-        place: Some(group_name(cx, chain.group)),
+        location: Some(group_name(cx, chain.group)),
         href: format!("/groups/{}/{rest}", chain.id()),
         is_exact: true,
     };
@@ -199,16 +199,16 @@ pub(super) async fn page(cx: &Context, backend: &Backend, memory: &Memory, text:
     let mut asked = Vec::new();
     let mut failed = Vec::new();
     if (1..=TEXT_BYTES_MAX).contains(&text.len()) {
-        hits = in_scene(cx, text);
+        hits = in_status(cx, text);
         // A registered contract must not get in the way of a node's name.
         if !(matches!(sought, Sought::Name(_)) && hits.iter().any(|hit| hit.is_exact)) {
             let mut searches = Vec::new();
-            for group in &cx.scene.groups {
+            for group in &cx.status.groups {
                 searches.push(on_chain(
                     cx,
                     Chain {
                         backend,
-                        scene: &cx.scene,
+                        status: &cx.status,
                         group,
                     },
                     memory,
@@ -216,7 +216,7 @@ pub(super) async fn page(cx: &Context, backend: &Backend, memory: &Memory, text:
                 ));
             }
             let results = join_all(searches).await;
-            for (group, result) in cx.scene.groups.iter().zip(results) {
+            for (group, result) in cx.status.groups.iter().zip(results) {
                 match result {
                     Ok(found) => {
                         hits.extend(found);
@@ -239,7 +239,7 @@ pub(super) async fn page(cx: &Context, backend: &Backend, memory: &Memory, text:
         html! {
             li.spread {
                 span.row { (ui::badge(Tone::Neutral, &hit.kind)) a.strong.wrap href=(hit.href) { (name(&hit.label)) } }
-                @if let Some(place) = &hit.place { span.muted { (ui::name(place)) } }
+                @if let Some(location) = &hit.location { span.muted { (ui::name(location)) } }
             }
         }
     };

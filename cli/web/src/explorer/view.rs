@@ -117,7 +117,7 @@ impl View<'_> {
                 tab == shown,
             )
         });
-        let groups = self.cx.scene.groups.iter().map(|group| {
+        let groups = self.cx.status.groups.iter().map(|group| {
             let href = format!("/groups/{}/{}", group.id, shown.segment());
             (html! { (group_name(self.cx, group)) }, href, group.id == self.group.id)
         });
@@ -150,14 +150,14 @@ impl View<'_> {
     }
 
     pub(super) fn node(&self, id: &NodeId) -> Markup {
-        let name = self.cx.scene.node_by_id(id).map(|node| node.name.as_str());
+        let name = self.cx.status.node_by_id(id).map(|node| node.name.as_str());
         let href = name.map(|name| format!("/network/nodes/{name}"));
         ui::hash(self.cx, &id.to_string(), name, href.as_deref())
     }
 
     /// The name of a system contract or of an agency's account, which no stranger can choose.
     pub(super) fn trusted_name(&self, address: Address) -> Option<&str> {
-        let agency = || self.cx.scene.agencies.iter().find(|it| it.account == Some(address));
+        let agency = || self.cx.status.agencies.iter().find(|it| it.account == Some(address));
         system_contract(address)
             .map(|it| it.name.as_str())
             .or_else(|| Some(agency()?.name.as_str()))
@@ -449,10 +449,10 @@ pub(super) fn whole(cx: &Context, text: &str) -> Markup {
 
 /// A command of FISCO's console about the group of a page.
 pub(super) fn console_line(view: View<'_>, command: &str) -> String {
-    let scene = &view.cx.scene;
-    let program = scene.place.program();
+    let status = &view.cx.status;
+    let program = status.platform.program();
     format!(
         "{program} console -n {} --group {} {command}",
-        scene.namespace, view.group.id
+        status.namespace, view.group.id
     )
 }

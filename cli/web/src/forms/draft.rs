@@ -41,18 +41,18 @@ pub(super) struct Draft {
 
 /// The declared objects, and on this machine their files.
 pub(super) struct Sources<'a> {
-    pub(super) scene: &'a NamespaceStatus,
+    pub(super) status: &'a NamespaceStatus,
     pub(super) manifests: &'a NamespaceManifests,
     files: Vec<(PathBuf, String)>,
 }
 
 impl<'a> Sources<'a> {
-    /// `None` if the scene has no manifests.
-    pub(super) fn read(scene: &'a NamespaceStatus) -> anyhow::Result<Option<Self>> {
-        let Some(manifests) = scene.manifests.as_deref() else {
+    /// `None` if the status has no manifests.
+    pub(super) fn read(status: &'a NamespaceStatus) -> anyhow::Result<Option<Self>> {
+        let Some(manifests) = status.manifests.as_deref() else {
             return Ok(None);
         };
-        let paths = scene
+        let paths = status
             .source
             .as_deref()
             .map(althing_cli::paths::manifest_files)
@@ -63,7 +63,7 @@ impl<'a> Sources<'a> {
         };
         let files = paths.into_iter().flatten().map(read).collect::<Result<_, _>>()?;
         Ok(Some(Self {
-            scene,
+            status,
             manifests,
             files,
         }))
@@ -71,7 +71,7 @@ impl<'a> Sources<'a> {
 
     fn is_of(&self, kind: &str, object: &Value) -> bool {
         let namespace = object["metadata"]["namespace"].as_str().unwrap_or(DEFAULT_NAMESPACE);
-        object["kind"] == kind && namespace == self.scene.namespace.as_str()
+        object["kind"] == kind && namespace == self.status.namespace.as_str()
     }
 
     /// Adds an object to the file that has others of its kind. A new file would be missing from a kustomization.
@@ -83,7 +83,7 @@ impl<'a> Sources<'a> {
                 .iter()
                 .rfind(|(_, text)| yaml::documents(text).iter().any(|(_, it)| is_own(it)))
         };
-        let (path, before) = match self.scene.place {
+        let (path, before) = match self.status.platform {
             Platform::Cluster => (format!("{name}.yaml").into(), String::new()),
             Platform::Machine => holding(kind)
                 .or_else(|| holding("Consortium"))
@@ -107,7 +107,7 @@ impl<'a> Sources<'a> {
     /// Changes `spec.agreed` of a Group.
     pub(super) fn edit(&self, name: &GroupName, edit: impl FnOnce(&mut Agreed)) -> anyhow::Result<Draft> {
         let written;
-        let files = match (self.scene.place, self.manifests.groups.get(name)) {
+        let files = match (self.status.platform, self.manifests.groups.get(name)) {
             (Platform::Cluster, Some(group)) => {
                 written = [(format!("{name}.yaml").into(), yaml::manifest_of(group)?)];
                 &written[..]
@@ -120,7 +120,7 @@ impl<'a> Sources<'a> {
             Some((path, text, range, group))
         });
         let (path, text, range, group) = found.with_context(|| format!("no file declares Group {name}"))?;
-        let (extent, range, before) = if self.scene.place == Platform::Machine && yaml::may_hold_secret(text) {
+        let (extent, range, before) = if self.status.platform == Platform::Machine && yaml::may_hold_secret(text) {
             // Written anew, because a comment beside it may belong to the Secret.
             let alone = yaml::append("", &group)?;
             (Extent::Document(name.clone()), 0..alone.len(), alone)
@@ -147,7 +147,7 @@ impl<'a> Sources<'a> {
         };
         let mut read = read
             .namespaces
-            .remove(&self.scene.namespace)
+            .remove(&self.status.namespace)
             .context("the file is of another namespace")?;
         let old = self.manifests;
         read.nodes
@@ -158,7 +158,7 @@ impl<'a> Sources<'a> {
         manifests.nodes.extend(read.nodes.clone());
         manifests.groups.extend(read.groups.clone());
         // These checks ask only whether a group has a record: one that has keeps its number against a new one.
-        let recorded: BTreeSet<_> = self.scene.groups.iter().filter_map(|it| it.name.clone()).collect();
+        let recorded: BTreeSet<_> = self.status.groups.iter().filter_map(|it| it.name.clone()).collect();
         let ctx = controller::Context {
             manifests: &manifests,
             observed: &Observed {
@@ -179,8 +179,8 @@ impl<'a> Sources<'a> {
                 chain_id: u64::try_from(consortium.spec.chain_id).unwrap_or_default(),
                 cryptography: edition::declared(consortium),
                 group_id: valid.id,
-                sealers: &self.scene.index.nodes,
-                accounts: &self.scene.index.accounts,
+                sealers: &self.status.index.nodes,
+                accounts: &self.status.index.accounts,
             };
             GenesisDocument::of(genesis::make(&valid.genesis, &inputs)?).map(drop)
         });
@@ -201,13 +201,13 @@ impl Draft {
     }
 
     /// The line that applies it, once it is saved.
-    pub(super) fn command(&self, scene: &NamespaceStatus) -> String {
+    pub(super) fn command(&self, status: &NamespaceStatus) -> String {
         let quoted = |path: &Path| {
             shlex::try_quote(&path.display().to_string())
                 .unwrap_or_default()
                 .into_owned()
         };
-        match (scene.place, &scene.source) {
+        match (status.platform, &status.source) {
             (Platform::Machine, Some(source)) => format!("althing up -f {}", quoted(source)),
             _ => format!("kubectl apply -f {}", quoted(&self.path)),
         }
@@ -224,10 +224,10 @@ mod tests {
         let mut group = yaml::documents(groups).remove(0).1;
         group["metadata"]["namespace"] = "trade".into();
         let file = yaml::append("kind: Secret\nstringData: {uri: hunter2}\n", &group).unwrap();
-        let scene = crate::network::tests::consortium(3);
+        let status = crate::network::tests::consortium(3);
         let sources = Sources {
-            scene: &scene,
-            manifests: &NamespaceManifests::new(scene.namespace.clone()),
+            status: &status,
+            manifests: &NamespaceManifests::new(status.namespace.clone()),
             files: vec![("all.yaml".into(), file + "# hunter2\n")],
         };
         let name = GroupName::new("group-1").unwrap();

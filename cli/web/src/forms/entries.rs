@@ -41,7 +41,7 @@ impl<'a> Target<'a> {
         let target = name
             .ok_or_else(|| t!(cx, "Choose a group.", "请选择群组。"))
             .and_then(|name| {
-                let group = cx.scene.groups.iter().find(|it| it.name.as_ref() == Some(name));
+                let group = cx.status.groups.iter().find(|it| it.name.as_ref() == Some(name));
                 let found = group.and_then(|group| {
                     Some(Self {
                         name,
@@ -93,7 +93,7 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
     let state = target.as_ref().ok().map(|it| &it.chain.governance);
     // A Node that is not applied yet has no key, and so no history on any chain.
     let id_of = |name: &str| {
-        cx.scene
+        cx.status
             .index
             .nodes
             .get(name)
@@ -169,7 +169,7 @@ fn voters(cx: &Context, sources: &Sources<'_>, target: &Target<'_>, request: Cha
         let spec = sources.manifests.agencies.get(name).map(|it| &it.spec);
         spec.is_some_and(|it| it.external.is_none() && it.approval != Some(Approval::Manual))
     };
-    let accounts = cx.scene.index.accounts.iter();
+    let accounts = cx.status.index.accounts.iter();
     let voters: Vec<_> = accounts
         .filter(|(name, account)| follows(name) && state.may_decide(account) && !state.has_voted(account, &ballot))
         .collect();
@@ -199,7 +199,7 @@ pub(super) fn seat(cx: &Context, sources: &Sources<'_>) -> Filled {
     let (group_control, target) = Target::chosen(cx, sources);
     let query = &cx.address.query;
     let state = target.as_ref().ok().map(|it| &it.chain.governance);
-    let account_of = |name: &str| cx.scene.index.accounts.get(name).copied();
+    let account_of = |name: &str| cx.status.index.accounts.get(name).copied();
     let weight_of = |name: &str| state?.seats().get(&account_of(name)?).copied();
     let names = || sources.manifests.agencies.keys().map(|it| it.as_str());
     let outsider = names().find(|it| weight_of(it).is_none()).or_else(|| names().next());

@@ -41,7 +41,7 @@ pub(crate) fn route(cx: &Context) -> anyhow::Result<Answer> {
     let Some((name, title, form)) = chosen else {
         return Ok(Answer::NotFound);
     };
-    let body = match Sources::read(&cx.scene)? {
+    let body = match Sources::read(&cx.status)? {
         None => unreadable(cx),
         Some(sources) => {
             let Filled { controls, outcome } = form(cx, &sources);
@@ -80,7 +80,7 @@ fn checked(cx: &Context, sources: &Sources<'_>, proposal: Proposal) -> Result<Pr
 fn unreadable(cx: &Context) -> Markup {
     let why = html! {
         p { (t!(cx, "A form edits the manifests that were applied last.", "表单基于最近一次应用的清单进行编辑。")) }
-        @if cx.scene.gaps.iter().any(|it| matches!(it, Gap::Manifests(_))) { (crate::findings::unread_manifests(cx)) }
+        @if cx.status.gaps.iter().any(|it| matches!(it, Gap::Manifests(_))) { (crate::findings::unread_manifests(cx)) }
     };
     ui::callout(Tone::Bad, t!(cx, "The manifests cannot be read", "无法读取清单"), why)
 }
@@ -146,7 +146,7 @@ fn difference(cx: &Context, draft: &Draft) -> Markup {
 
 fn steps(cx: &Context, proposal: &Proposal) -> Markup {
     let draft = &proposal.draft;
-    let save = match (&draft.extent, cx.scene.place) {
+    let save = match (&draft.extent, cx.status.platform) {
         (Extent::NewDocument, _) => t!(
             cx,
             "The file holds a Secret, so this is only the new document. Add it, after a line ---, at the end of ",
@@ -167,7 +167,7 @@ fn steps(cx: &Context, proposal: &Proposal) -> Markup {
     let body = html! {
         ol.steps {
             li { p { (save) code #file { (draft.path.display()) } } }
-            li { div.stack.tight { p { (t!(cx, "Apply it:", "应用清单：")) } (ui::command(cx, &draft.command(&cx.scene))) } }
+            li { div.stack.tight { p { (t!(cx, "Apply it:", "应用清单：")) } (ui::command(cx, &draft.command(&cx.status))) } }
             li { p { (proposal.afterwards) } }
         }
     };

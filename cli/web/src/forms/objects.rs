@@ -63,7 +63,7 @@ pub(super) fn node(cx: &Context, sources: &Sources<'_>) -> Filled {
         .filter(|(_, it)| it.spec.external.is_none());
     let agencies: Vec<_> = own.map(|(name, _)| name.as_str()).collect();
     let mut names = (sources.manifests.nodes.len()..).map(|it| format!("node-{it}"));
-    let free = names.find(|it| cx.scene.node(it).is_none()).unwrap_or_default();
+    let free = names.find(|it| cx.status.node(it).is_none()).unwrap_or_default();
     let name = value(cx, "name", &free);
     let agency = value(cx, "agency", agencies.first().copied().unwrap_or_default());
     let size = value(cx, "size", "");
@@ -74,7 +74,7 @@ pub(super) fn node(cx: &Context, sources: &Sources<'_>) -> Filled {
     };
     let propose = || -> Result<Proposal, Refusal> {
         let name = NodeName::new(name).map_err(|_| bad_name(cx))?;
-        if cx.scene.node(name.as_str()).is_some() {
+        if cx.status.node(name.as_str()).is_some() {
             return Err(t!(cx, "There is a node {name} already.", "节点 {name} 已存在。").into());
         }
         if !agencies.contains(&agency) {
@@ -126,7 +126,7 @@ pub(super) fn group(cx: &Context, sources: &Sources<'_>) -> Filled {
     let query = &cx.address.query;
     let declared = manifests.groups.values().map(|it| i64::from(it.spec.group_id));
     let highest = declared
-        .chain(cx.scene.groups.iter().map(|it| i64::from(it.id.get())))
+        .chain(cx.status.groups.iter().map(|it| i64::from(it.id.get())))
         .max();
     let id = (highest.unwrap_or_default() + 1).to_string();
     let name = format!("group-{id}");
@@ -166,7 +166,7 @@ pub(super) fn group(cx: &Context, sources: &Sources<'_>) -> Filled {
 fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) -> Result<Proposal, Refusal> {
     let manifests = sources.manifests;
     let name = GroupName::new(fields.name).map_err(|_| bad_name(cx))?;
-    if manifests.groups.contains_key(&name) || cx.scene.groups.iter().any(|it| it.name.as_ref() == Some(&name)) {
+    if manifests.groups.contains_key(&name) || cx.status.groups.iter().any(|it| it.name.as_ref() == Some(&name)) {
         return Err(t!(cx, "There is a group {name} already.", "群组 {name} 已存在。").into());
     }
     let (Ok(id), Ok(threshold)) = (fields.id.parse::<u16>(), fields.threshold.parse::<u8>()) else {
@@ -179,7 +179,7 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
     };
     // The manifests do not know a group that was made at the console.
     if let Some(other) = cx
-        .scene
+        .status
         .groups
         .iter()
         .find(|it| it.id.get().to_string() == id.to_string())

@@ -18,7 +18,7 @@ pub(crate) struct Record {
     pub(crate) position: (u64, u64),
     pub(crate) time: Option<Timestamp>,
     pub(crate) transaction: B256,
-    pub(crate) deed: GovernanceEvent,
+    pub(crate) event: GovernanceEvent,
 }
 
 /// The events but `Done`, which always follows `Passed` or the last `Stepped`.
@@ -62,13 +62,13 @@ pub(crate) fn records(logs: &Value) -> Vec<Record> {
             position: (quantity(&log["blockNumber"])?, quantity(&log["logIndex"])?),
             time: seconds.and_then(|it| Timestamp::from_second(it).ok()),
             transaction: B256::deserialize(&log["transactionHash"]).ok()?,
-            deed: deed(&Vec::deserialize(&log["topics"]).ok()?, &bytes(&log["data"])?)?,
+            event: event(&Vec::deserialize(&log["topics"]).ok()?, &bytes(&log["data"])?)?,
         })
     };
     logs.as_array().into_iter().flatten().filter_map(record).collect()
 }
 
-fn deed(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
+fn event(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
     let (kind, indexed) = topics.split_first()?;
     let is = |signature| hashes(signature).contains(kind);
     Some(match *indexed {
@@ -185,7 +185,7 @@ mod tests {
         let event = logs::Lapsed { id, why: why.clone() }.encode_log_data();
         let log = |data: Value| json!({"blockNumber": "0x9", "logIndex": "0x1", "transactionHash": id, "topics": event.topics(), "data": data});
         let found = records(&json!([log(json!("0x01")), 7, log(json!(event.data))]));
-        let found: Vec<_> = found.into_iter().map(|it| (it.position, it.deed)).collect();
+        let found: Vec<_> = found.into_iter().map(|it| (it.position, it.event)).collect();
         assert_eq!(found, [((9, 1), GovernanceEvent::Lapsed(id, why))]);
     }
 }

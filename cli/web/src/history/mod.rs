@@ -17,14 +17,14 @@ use crate::{change, t, words};
 use read::Excerpt;
 
 pub(crate) async fn route(cx: &Context, backend: &Backend) -> anyhow::Result<Answer> {
-    let scene = &*cx.scene;
+    let status = &*cx.status;
     let query = &cx.address.query;
     let group = match query.get("group") {
-        None => scene
+        None => status
             .groups
             .iter()
             .find(|it| it.source.is_some())
-            .or_else(|| scene.groups.first()),
+            .or_else(|| status.groups.first()),
         Some(number) if cx.group(number).is_none() => return Ok(Answer::NotFound),
         Some(number) => cx.group(number),
     };
@@ -35,13 +35,13 @@ pub(crate) async fn route(cx: &Context, backend: &Backend) -> anyhow::Result<Ans
     let source = group.and_then(|group| {
         Some((
             group.id,
-            scene.node(group.source.as_ref()?.as_str())?.member(group.id)?.height?,
+            status.node(group.source.as_ref()?.as_str())?.member(group.id)?.height?,
         ))
     });
     let excerpt = match source {
         Some((id, height)) => {
             let newest = (height, u64::MAX);
-            let ask = |request| async move { backend.read(scene, id, &request).await };
+            let ask = |request| async move { backend.read(status, id, &request).await };
             Some(read::excerpt(ask, before.map_or(newest, |it| it.min(newest))).await?)
         }
         None => None,
@@ -87,7 +87,7 @@ fn page(cx: &Context, group: Option<&GroupState>, excerpt: Option<&Excerpt>, is_
             )
         }
     };
-    let tabs = cx.scene.groups.iter().map(|it| {
+    let tabs = cx.status.groups.iter().map(|it| {
         let is_shown = group.is_some_and(|shown| shown.id == it.id);
         (ui::name(it.label()), format!("/history?group={}", it.id), is_shown)
     });
@@ -112,8 +112,8 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
     for record in &excerpt.records {
         let (height, index) = record.position;
         let hash = record.transaction.to_string();
-        let (tone, event, subject) = describe(cx, excerpt, &record.deed);
-        let agency = match &record.deed {
+        let (tone, event, subject) = describe(cx, excerpt, &record.event);
+        let agency = match &record.event {
             GovernanceEvent::Voted(account, _) | GovernanceEvent::Withdrawn(account, _) => {
                 let href = format!("/groups/{}/accounts/{account}", group.id);
                 html! { a href=(href) title=(account) { (ui::name(change::account(cx, account))) } }
@@ -135,7 +135,7 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
     table
 }
 
-fn describe(cx: &Context, excerpt: &Excerpt, deed: &GovernanceEvent) -> (Tone, String, Markup) {
+fn describe(cx: &Context, excerpt: &Excerpt, event: &GovernanceEvent) -> (Tone, String, Markup) {
     let named = |id: &ChangeId| match excerpt.requests.get(id) {
         Some(request @ ChangeRequest::Permission(_, entries)) => {
             html! { (change::title(cx, request)) br; code.muted { (entries.to_string()) } }
@@ -143,8 +143,8 @@ fn describe(cx: &Context, excerpt: &Excerpt, deed: &GovernanceEvent) -> (Tone, S
         Some(request) => html! { (change::title(cx, request)) },
         None => html! { (t!(cx, "Change ", "变更 ")) (ui::hash(cx, &id.to_string(), None, None)) },
     };
-    let node = |id| cx.scene.node_label(id);
-    match deed {
+    let node = |id| cx.status.node_label(id);
+    match event {
         GovernanceEvent::Voted(_, id) => (Tone::Info, t!(cx, "Vote", "投票"), named(id)),
         GovernanceEvent::Withdrawn(_, subject) => (Tone::Neutral, t!(cx, "Taken back", "撤回"), withdrawn(cx, subject)),
         GovernanceEvent::Passed(id) => (
@@ -204,7 +204,7 @@ fn withdrawn(cx: &Context, subject: &str) -> Markup {
         Some(("node", id)) => id
             .parse()
             .ok()
-            .map(|id| t!(cx, "The role of {it}", "{it} 的角色", it = cx.scene.node_label(&id))),
+            .map(|id| t!(cx, "The role of {it}", "{it} 的角色", it = cx.status.node_label(&id))),
         Some(("seat", it)) => it
             .parse()
             .ok()

@@ -94,12 +94,12 @@ async fn requests<F>(ask: impl Fn(Value) -> F, shown: &[Record], height: u64) ->
 where
     F: Future<Output = anyhow::Result<Value>>,
 {
-    let vote = |record: &Record| match record.deed {
+    let vote = |record: &Record| match record.event {
         GovernanceEvent::Voted(_, id) | GovernanceEvent::Passed(id) => Some((id, record.transaction)),
         _ => None,
     };
     let mut votes: BTreeMap<ChangeId, B256> = shown.iter().filter_map(vote).collect();
-    let lapsed = shown.iter().filter_map(|record| match record.deed {
+    let lapsed = shown.iter().filter_map(|record| match record.event {
         GovernanceEvent::Lapsed(id, _) if !votes.contains_key(&id) => Some(id),
         _ => None,
     });

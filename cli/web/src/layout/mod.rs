@@ -41,11 +41,11 @@ impl Theme {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Frame {
     pub theme: Theme,
-    /// The scene is an old one, and the nodes are being asked.
+    /// The status is an old one, and the nodes are being asked.
     pub is_loading: bool,
     /// The last time that a node answered, if none does now.
     pub last_heard: Option<Timestamp>,
-    /// The reason why the namespace cannot be read. The scene is an old one then.
+    /// The reason why the namespace cannot be read. The status is an old one then.
     pub failure: Option<String>,
     /// The script takes only answers that name the same run.
     pub run: String,
@@ -72,7 +72,7 @@ pub(crate) fn document(cx: &Context, frame: &Frame, page: &Page) -> Markup {
     html! {
         (DOCTYPE)
         html lang=(cx.language.tag()) data-theme=(frame.theme.name()) data-run=(frame.run) {
-            (head(&format!("{} · {} · Althing", page.title, cx.scene.namespace), &more))
+            (head(&format!("{} · {} · Althing", page.title, cx.status.namespace), &more))
             body data-live[page.is_live] {
                 (symbols::all())
                 (bar(cx, frame, page.section))
@@ -107,15 +107,20 @@ fn heading(cx: &Context, page: &Page) -> Markup {
 }
 
 fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
-    let scene = &cx.scene;
-    let waiting = scene.approvals.iter().filter(|it| !it.may_vote.is_empty()).count();
-    let overdue = scene
+    let status = &cx.status;
+    let waiting = status.approvals.iter().filter(|it| !it.may_vote.is_empty()).count();
+    let overdue = status
         .certificates
         .iter()
         .filter(|it| crate::certificates::state(cx, it).tone >= Tone::Warning);
-    let troubled = (scene.bridges.iter()).filter(|it| crate::bridges::verdict(cx, it.verdict).tone >= Tone::Warning);
+    let troubled = (status.bridges.iter()).filter(|it| crate::bridges::verdict(cx, it.verdict).tone >= Tone::Warning);
     let sections = [
-        (Section::Overview, "/", t!(cx, "Overview", "总览"), scene.findings.len()),
+        (
+            Section::Overview,
+            "/",
+            t!(cx, "Overview", "总览"),
+            status.findings.len(),
+        ),
         (Section::Network, "/network", t!(cx, "Network", "网络"), 0),
         (Section::Approvals, "/approvals", t!(cx, "Approvals", "审批"), waiting),
         (Section::Explorer, "/explorer", t!(cx, "Explorer", "区块浏览"), 0),
@@ -134,7 +139,7 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
         (Section::History, "/history", t!(cx, "History", "历史"), 0),
         (Section::Make, "/make", t!(cx, "Change", "变更"), 0),
     ];
-    let sections = (sections.into_iter()).filter(|it| it.0 != Section::Bridges || !scene.bridges.is_empty());
+    let sections = (sections.into_iter()).filter(|it| it.0 != Section::Bridges || !status.bridges.is_empty());
     let hint = t!(
         cx,
         "Search a block, hash, address or name",
@@ -146,7 +151,7 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
             div.within.top {
                 a.brand href="/" translate="no" {
                     img src="/assets/icon.svg" alt="" width="32" height="32";
-                    "Althing" span.place { (scene.namespace) }
+                    "Althing" span.place { (status.namespace) }
                 }
                 form.search role="search" action="/search" {
                     (symbols::icon("search"))
@@ -196,7 +201,7 @@ fn switches(cx: &Context, current: Theme) -> Markup {
 }
 
 fn footer(cx: &Context) -> Markup {
-    let place = match cx.scene.place {
+    let platform = match cx.status.platform {
         Platform::Machine => t!(cx, "Nodes of this machine", "本机节点"),
         Platform::Cluster => t!(
             cx,
@@ -206,7 +211,7 @@ fn footer(cx: &Context) -> Markup {
     };
     html! {
         footer.within.spread {
-            span { "Althing " (env!("CARGO_PKG_VERSION")) " · " (place) }
+            span { "Althing " (env!("CARGO_PKG_VERSION")) " · " (platform) }
             span { (t!(cx, "Times are in UTC{offset}", "时间为 UTC{offset}", offset = cx.local(cx.now, "%:z"))) }
             span #said .unseen role="status" data-keep data-copied-text=(t!(cx, "Copied", "已复制")) {}
         }

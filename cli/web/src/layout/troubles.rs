@@ -14,7 +14,7 @@ use crate::{findings, states, t, words};
 const NAMED_MAX: usize = 8;
 
 pub(crate) fn loading(cx: &Context) -> Page {
-    let nodes = words::count(cx.language, cx.scene.own_nodes().count(), ["node", "nodes", "个节点"]);
+    let nodes = words::count(cx.language, cx.status.own_nodes().count(), ["node", "nodes", "个节点"]);
     let help = html! { p { (t!(cx, "The page appears by itself.", "页面将自动显示。")) } };
     let body = ui::empty(t!(cx, "Asking {nodes}…", "正在询问 {nodes}…"), help);
     Page::new(Section::Other, t!(cx, "One moment", "请稍候"), body)
@@ -50,7 +50,7 @@ pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {
             ),
         )
     };
-    let doctor = ui::command(cx, &format!("{} doctor", cx.scene.place.program()));
+    let doctor = ui::command(cx, &format!("{} doctor", cx.status.platform.program()));
     let callout = ui::callout(
         Tone::Bad,
         title,
@@ -87,15 +87,15 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
         let title = t!(cx, "The namespace cannot be read", "无法读取命名空间");
         return html! { div #unreadable { (ui::callout(Tone::Bad, title, body)) } };
     }
-    let is_silent = |node: &&NodeState| !matches!(node.silence, None | Some(Unreachable::Forbidden(_)));
-    let silent: Vec<_> = cx.scene.own_nodes().filter(is_silent).collect();
-    let own = cx.scene.own_nodes().count();
+    let is_silent = |node: &&NodeState| !matches!(node.unreachable, None | Some(Unreachable::Forbidden(_)));
+    let silent: Vec<_> = cx.status.own_nodes().filter(is_silent).collect();
+    let own = cx.status.own_nodes().count();
     let callout = if silent.len() == own {
-        let mut commands = cx.scene.findings.iter().flat_map(|finding| &finding.commands);
+        let mut commands = cx.status.findings.iter().flat_map(|finding| &finding.commands);
         // Without a process on record, the nodes were stopped on purpose.
         let fallback = format!(
             "{} {}",
-            cx.scene.place.program(),
+            cx.status.platform.program(),
             if own == 0 { "up" } else { "doctor" }
         );
         let command = ui::command(cx, commands.next().unwrap_or(&fallback));
@@ -113,8 +113,8 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
         ui::callout(Tone::Warning, title, reasons(cx, &silent))
     };
     html! {
-        @if !silent.is_empty() || (own == 0 && cx.scene.place == Platform::Machine) { div #silence { (callout) } }
-        @if cx.scene.gaps.contains(&Gap::PortForward) { div #no-right { (findings::gap(cx, &Gap::PortForward)) } }
+        @if !silent.is_empty() || (own == 0 && cx.status.platform == Platform::Machine) { div #silence { (callout) } }
+        @if cx.status.gaps.contains(&Gap::PortForward) { div #no-right { (findings::gap(cx, &Gap::PortForward)) } }
         (deficits(cx))
     }
 }
@@ -127,7 +127,7 @@ fn deficits(cx: &Context) -> Markup {
         "跨链桥锁定的代币少于已发行的数量"
     );
     html! {
-        @for it in cx.scene.bridges.iter().filter(|it| it.verdict == BridgeVerdict::Deficit) {
+        @for it in cx.status.bridges.iter().filter(|it| it.verdict == BridgeVerdict::Deficit) {
             @let link = html! { p { a href={ "/bridges/" (it.name) "#agents" } { (ui::name(it.name.as_str())) } } };
             div id={ "deficit-" (it.name) } { (ui::callout(Tone::Bad, &title, link)) }
         }
@@ -138,7 +138,7 @@ fn deficits(cx: &Context) -> Markup {
 fn reasons(cx: &Context, silent: &[&NodeState]) -> Markup {
     let mut lines = std::collections::BTreeMap::<_, Vec<_>>::new();
     for node in silent {
-        let reason = match node.silence {
+        let reason = match node.unreachable {
             Some(Unreachable::Stopped(_)) => t!(cx, "Stopped: ", "已停止："),
             Some(Unreachable::NoTunnel(_)) => t!(cx, "Kubernetes opened no tunnel: ", "Kubernetes 未能建立隧道："),
             _ => t!(cx, "Running, without an answer in time: ", "正在运行，但未及时响应："),

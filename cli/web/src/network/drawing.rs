@@ -60,10 +60,10 @@ impl Links {
 }
 
 /// The nodes of each agency. With a group, only its members and their agencies.
-fn by_agency<'a>(scene: &'a NamespaceStatus, only: Option<&GroupState>) -> BTreeMap<&'a str, Vec<&'a NodeState>> {
-    let idle = scene.agencies.iter().filter(|_| only.is_none());
+fn by_agency<'a>(status: &'a NamespaceStatus, only: Option<&GroupState>) -> BTreeMap<&'a str, Vec<&'a NodeState>> {
+    let idle = status.agencies.iter().filter(|_| only.is_none());
     let mut agencies: BTreeMap<_, Vec<_>> = idle.map(|it| (it.name.as_str(), vec![])).collect();
-    for node in scene
+    for node in status
         .nodes
         .iter()
         .filter(|it| only.is_none_or(|group| it.member(group.id).is_some()))
@@ -78,12 +78,12 @@ fn by_agency<'a>(scene: &'a NamespaceStatus, only: Option<&GroupState>) -> BTree
 
 /// The whole consortium, or one group.
 pub(crate) fn drawing(cx: &Context, only: Option<&GroupState>, size: Size) -> Markup {
-    let agencies = by_agency(&cx.scene, only);
+    let agencies = by_agency(&cx.status, only);
     let ring = Ring::new(&agencies.values().map(Vec::len).collect::<Vec<_>>());
     let nodes: Vec<_> = agencies.values().flatten().copied().collect();
     let placed = || nodes.iter().copied().zip(ring.nodes.iter().copied());
     let groups: Vec<_> = cx
-        .scene
+        .status
         .groups
         .iter()
         .filter(|it| only.is_none_or(|only| only.id == it.id))

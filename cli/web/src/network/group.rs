@@ -57,7 +57,7 @@ fn committee(cx: &Context, group: &GroupState) -> Markup {
         p.muted { (t!(cx, "A change needs {needed} of {all} votes.", "变更需要 {all} 票中的 {needed} 票。", needed = governance.required_weight())) }
         ul.list {
             @for (account, weight) in governance.seats().iter().take(ROWS_MAX) {
-                @let agency = cx.scene.agencies.iter().find(|it| it.account == Some(*account));
+                @let agency = cx.status.agencies.iter().find(|it| it.account == Some(*account));
                 li.spread {
                     (ui::hash(cx, &account.to_string(), agency.map(|it| it.name.as_str()), None))
                     span.row { (ui::meter(ui::Tone::Info, (*weight).into(), all)) (words::count(cx.language, weight, ["vote", "votes", "票"])) }
@@ -72,7 +72,7 @@ fn ledger(cx: &Context, group: &GroupState) -> Markup {
         .endpoint
         .as_ref()
         .map(|it| html! { code { (it) } (ui::copy(cx, it)) });
-    let source = group.source.as_ref().and_then(|it| cx.scene.node(it.as_str()));
+    let source = group.source.as_ref().and_then(|it| cx.status.node(it.as_str()));
     let rows = [
         (t!(cx, "Number", "编号"), Some(html! { (group.id) })),
         (

@@ -25,7 +25,7 @@ pub(crate) fn route(cx: &Context) -> Answer {
     let found = match cx.path()[1..] {
         [] => Some(page(cx)),
         ["groups", id] => cx.group(id).map(|it| group::page(cx, it)),
-        ["nodes", name] => cx.scene.node(name).map(|it| node::page(cx, it)),
+        ["nodes", name] => cx.status.node(name).map(|it| node::page(cx, it)),
         _ => None,
     };
     found.map_or(Answer::NotFound, Answer::from)
@@ -49,11 +49,11 @@ pub(crate) fn liveness(cx: &Context, group: &GroupState) -> String {
 }
 
 fn page(cx: &Context) -> Page {
-    let scene = &cx.scene;
+    let status = &cx.status;
     let is_small =
-        scene.nodes.len() <= ROWS_MAX && scene.nodes.iter().map(|it| it.groups.len()).sum::<usize>() <= SIGNERS_MAX;
-    let groups = html! { ul.list { @for it in &scene.groups { (group_item(cx, it)) } } };
-    let agencies = html! { ul.list.tight { @for it in &scene.agencies { (agency_item(cx, it)) } } };
+        status.nodes.len() <= ROWS_MAX && status.nodes.iter().map(|it| it.groups.len()).sum::<usize>() <= SIGNERS_MAX;
+    let groups = html! { ul.list { @for it in &status.groups { (group_item(cx, it)) } } };
+    let agencies = html! { ul.list.tight { @for it in &status.agencies { (agency_item(cx, it)) } } };
     let body = html! {
         div.split {
             (ui::card("drawing", t!(cx, "Agencies, nodes and groups", "机构、节点与群组"), drawing(cx, None, Size::Large)))
@@ -62,13 +62,13 @@ fn page(cx: &Context) -> Page {
                 (ui::card("agencies", t!(cx, "Agencies", "机构"), agencies))
             }
         }
-        @for it in scene.groups.iter().filter(|_| is_small) { (signers::card(cx, it, &states::group_link(cx, it))) }
+        @for it in status.groups.iter().filter(|_| is_small) { (signers::card(cx, it, &states::group_link(cx, it))) }
         (ui::card("nodes", t!(cx, "Nodes", "节点"), nodes(cx)))
     };
     let counts = [
-        words::count(cx.language, scene.agencies.len(), ["agency", "agencies", "家机构"]),
-        words::count(cx.language, scene.nodes.len(), ["node", "nodes", "个节点"]),
-        words::count(cx.language, scene.groups.len(), ["group", "groups", "个群组"]),
+        words::count(cx.language, status.agencies.len(), ["agency", "agencies", "家机构"]),
+        words::count(cx.language, status.nodes.len(), ["node", "nodes", "个节点"]),
+        words::count(cx.language, status.groups.len(), ["group", "groups", "个群组"]),
     ];
     Page::new(Section::Network, t!(cx, "Network", "网络"), body).lead(counts.join(" · "))
 }
@@ -88,14 +88,14 @@ fn group_item(cx: &Context, group: &GroupState) -> Markup {
 
 fn agency_item(cx: &Context, agency: &AgencyState) -> Markup {
     let nodes = || {
-        cx.scene
+        cx.status
             .nodes
             .iter()
             .filter(|it| it.agency.as_ref() == Some(&agency.name))
     };
     let up = nodes().filter(|it| states::node(cx, it).tone == Tone::Good).count();
     let all = nodes().count();
-    let seats = agency.seats.keys().filter_map(|id| cx.scene.group(*id));
+    let seats = agency.seats.keys().filter_map(|id| cx.status.group(*id));
     let seats: Vec<_> = seats.map(|it| states::group_name(cx, it)).collect();
     html! {
         li.entry id={ "agency-" (agency.name) } {
@@ -112,7 +112,7 @@ fn agency_item(cx: &Context, agency: &AgencyState) -> Markup {
 }
 
 fn nodes(cx: &Context) -> Markup {
-    let mut all: Vec<&NodeState> = cx.scene.nodes.iter().collect();
+    let mut all: Vec<&NodeState> = cx.status.nodes.iter().collect();
     // A fault must not hide on a later page.
     if all.len() > ROWS_MAX {
         all.sort_by_cached_key(|it| std::cmp::Reverse(states::node(cx, it).tone));
@@ -131,7 +131,7 @@ fn nodes(cx: &Context) -> Markup {
             .groups
             .iter()
             .filter(|it| !it.is_outside())
-            .filter_map(|it| cx.scene.group(it.group));
+            .filter_map(|it| cx.status.group(it.group));
         let groups: Vec<_> = groups.map(|it| states::group_name(cx, it)).collect();
         let cells = [
             states::node_link(node),

@@ -13,13 +13,13 @@ pub(super) fn page(cx: &Context, node: &NodeState) -> Page {
     let name = node.name.as_str();
     let is_about_it = |location: &str| location.split([' ', '/', ',', ':']).any(|word| word == name);
     let found: Vec<_> = cx
-        .scene
+        .status
         .findings
         .iter()
         .filter(|it| is_about_it(&it.location))
         .collect();
     let said = node
-        .silence
+        .unreachable
         .as_ref()
         .map(|it| it.message())
         .or(node.not_ready.as_deref());
@@ -81,7 +81,7 @@ fn groups(cx: &Context, node: &NodeState) -> Markup {
     for (member, group) in node
         .groups
         .iter()
-        .filter_map(|it| Some((it, cx.scene.group(it.group)?)))
+        .filter_map(|it| Some((it, cx.status.group(it.group)?)))
     {
         let view = html! { @if let Some(view) = member.view { (view) } @else { "?" } };
         let state =
@@ -97,7 +97,7 @@ fn groups(cx: &Context, node: &NodeState) -> Markup {
 }
 
 fn own_certificates(cx: &Context, node: &NodeState) -> Markup {
-    let all = cx.scene.certificates.iter();
+    let all = cx.status.certificates.iter();
     let rows = all
         .filter(|it| certificates::is_of_node(it) && it.holder == node.name.as_str())
         .map(|it| {
@@ -116,7 +116,7 @@ fn peers(cx: &Context, node: &NodeState) -> Markup {
         return html! { p.muted { (t!(cx, "Only a node's own report tells that.", "只有节点自己的报告才包含此信息。")) } };
     };
     let mut peers: Vec<_> = peers.iter().collect();
-    peers.sort_by_cached_key(|id| cx.scene.node_label(id));
+    peers.sort_by_cached_key(|id| cx.status.node_label(id));
     html! {
         div.row {
             @for id in peers.iter().take(ROWS_MAX) { span.badge.info { (states::node_by_id(cx, id)) } }

@@ -22,11 +22,11 @@ pub(super) fn card(cx: &Context, group: &GroupState, title: &Markup) -> Markup {
     let none = Recent::default();
     let recent = cx.recent.get(&group.id).unwrap_or(&none);
     let named = cx
-        .scene
+        .status
         .members(group.id)
         .map(|(node, member)| (states::node_link(node), node.node_id, Some(member)));
     // A partner's sealer may have no manifest here.
-    let unnamed = group.sealers.iter().filter(|id| cx.scene.node_by_id(id).is_none());
+    let unnamed = group.sealers.iter().filter(|id| cx.status.node_by_id(id).is_none());
     let all: Vec<_> = named
         .chain(unnamed.map(|id| (states::node_by_id(cx, id), Some(*id), None)))
         .collect();

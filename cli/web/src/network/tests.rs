@@ -70,7 +70,7 @@ pub(crate) fn consortium(size: usize) -> NamespaceStatus {
         genesis: None,
     };
     NamespaceStatus::of(&Observation {
-        place: Platform::Machine,
+        platform: Platform::Machine,
         edition: Cryptography::Standard,
         index: NamespaceIndex {
             namespace: Namespace::new("trade").unwrap(),
@@ -97,9 +97,9 @@ pub(crate) fn consortium(size: usize) -> NamespaceStatus {
 
 #[test]
 fn pages_of_300_nodes_are_small_and_show_the_faults_first() {
-    let scene = consortium(300);
+    let status = consortium(300);
     let html = |path| {
-        let cx = Context::of(scene.clone(), path);
+        let cx = Context::of(status.clone(), path);
         let page = match path {
             "/" => crate::overview::page(&cx),
             _ => match super::route(&cx) {
@@ -126,7 +126,7 @@ fn pages_of_300_nodes_are_small_and_show_the_faults_first() {
 #[test]
 fn opening_or_closing_a_group_needs_more_than_a_click() {
     let cx = Context::of(consortium(3), "/");
-    let is_dangerous = |effect: Effect| Consequences::of(&cx, &cx.scene.groups[0], None, &effect).is_dangerous();
+    let is_dangerous = |effect: Effect| Consequences::of(&cx, &cx.status.groups[0], None, &effect).is_dangerous();
     let revoked = |deployment| Effect::Operator {
         account: Address::ZERO,
         is_granted: false,
@@ -141,9 +141,9 @@ fn opening_or_closing_a_group_needs_more_than_a_click() {
 
 #[test]
 fn votes_are_not_known_when_the_manifests_cannot_be_read() {
-    let mut scene = consortium(3);
-    scene.gaps.push(Gap::Manifests("declared twice".into()));
-    let cx = Context::of(scene, "/approvals");
+    let mut status = consortium(3);
+    status.gaps.push(Gap::Manifests("declared twice".into()));
+    let cx = Context::of(status, "/approvals");
     let page::Answer::Page(approvals) = crate::approvals::route(&cx) else {
         panic!("the list is a page")
     };

@@ -17,10 +17,10 @@ use crate::{bridges, certificates, change, findings, network, states, t, words};
 const WAITING_MAX: usize = 4;
 
 pub(crate) fn page(cx: &Context) -> Page {
-    let scene = &cx.scene;
-    let (groups, pager) = ui::paged(cx, &scene.groups);
+    let status = &cx.status;
+    let (groups, pager) = ui::paged(cx, &status.groups);
     let whole = html! { a href="/network" { (t!(cx, "Open", "查看")) span.unseen { " " (t!(cx, "the network", "网络")) } " →" } };
-    let is_calm = scene.findings.is_empty();
+    let is_calm = status.findings.is_empty();
     let body = html! {
         (figures(cx))
         div.split.glance {
@@ -28,7 +28,7 @@ pub(crate) fn page(cx: &Context) -> Page {
                 @for it in groups { (group(cx, it)) }
                 (pager)
                 @if groups.is_empty() { (no_groups(cx)) }
-                (bridges::glance(cx))
+                (bridges::overview_card(cx))
                 @if is_calm { (wrong(cx)) }
             }
             div.stack.filling {
@@ -38,19 +38,19 @@ pub(crate) fn page(cx: &Context) -> Page {
             @if !is_calm { (wrong(cx)) }
         }
     };
-    let edition = match scene.edition {
+    let edition = match status.edition {
         Cryptography::Standard => t!(cx, "standard cryptography", "标准密码算法"),
         Cryptography::Sm => t!(cx, "SM cryptography", "国密算法"),
     };
-    let agencies = words::count(cx.language, scene.agencies.len(), ["agency", "agencies", "家机构"]);
-    let lead = html! { (ui::name(scene.namespace.as_str())) " · " (agencies) " · " (edition) };
+    let agencies = words::count(cx.language, status.agencies.len(), ["agency", "agencies", "家机构"]);
+    let lead = html! { (ui::name(status.namespace.as_str())) " · " (agencies) " · " (edition) };
     Page::new(Section::Overview, t!(cx, "Overview", "总览"), body).lead(lead)
 }
 
 fn figures(cx: &Context) -> Markup {
-    let scene = &cx.scene;
-    let with = |verdict| scene.groups.iter().filter(|it| it.verdict == verdict).count();
-    let all = scene.groups.len();
+    let status = &cx.status;
+    let with = |verdict| status.groups.iter().filter(|it| it.verdict == verdict).count();
+    let all = status.groups.len();
     let stopped = with(Verdict::StandsStill);
     let unknown = with(Verdict::Unknown);
     let (tone, headline) = match (stopped, unknown) {
@@ -66,7 +66,7 @@ fn figures(cx: &Context) -> Markup {
         _ if with(Verdict::Suspended) > 0 => (Tone::Neutral, t!(cx, "Partly suspended", "部分群组已暂停")),
         (0, 0) => (Tone::Good, t!(cx, "All groups run", "所有群组均在运行")),
     };
-    let remark = match (scene.findings.len(), with(Verdict::AtRisk)) {
+    let remark = match (status.findings.len(), with(Verdict::AtRisk)) {
         (0, _) if unknown > 0 => {
             html! { (t!(cx, "No report on {unknown} of {all} groups", "{all} 个群组中有 {unknown} 个没有报告")) }
         }
@@ -78,12 +78,12 @@ fn figures(cx: &Context) -> Markup {
             html! { a href="#findings" { (words::count(cx.language, count, ["finding", "findings", "项待处理"])) } }
         }
     };
-    let up = scene
+    let up = status
         .nodes
         .iter()
         .filter(|it| states::node(cx, it).tone == Tone::Good)
         .count();
-    let own = scene.nodes.iter().filter(|it| !states::is_external(it)).count();
+    let own = status.nodes.iter().filter(|it| !states::is_external(it)).count();
     let total = cx.recent.values().fold(0_u64, |sum, it| sum.saturating_add(it.total));
     let total = if cx.recent.is_empty() {
         "?".to_owned()
@@ -95,8 +95,8 @@ fn figures(cx: &Context) -> Markup {
             (ui::figure(t!(cx, "Consortium", "联盟"), html! { (ui::icon(tone)) " " (headline) }, remark))
             (ui::figure(
                 t!(cx, "Nodes ready", "就绪节点"),
-                html! { (up) small { " / " (scene.nodes.len()) } },
-                t!(cx, "{own} own, {others} external", "自有 {own} 个，外部 {others} 个", others = scene.nodes.len() - own),
+                html! { (up) small { " / " (status.nodes.len()) } },
+                t!(cx, "{own} own, {others} external", "自有 {own} 个，外部 {others} 个", others = status.nodes.len() - own),
             ))
             (ui::figure(t!(cx, "Transactions", "交易总数"), total, t!(cx, "in all groups", "所有群组合计")))
             (certificates::next(cx))
@@ -147,11 +147,11 @@ fn wrong(cx: &Context) -> Markup {
             Gap::PortForward | Gap::GovernanceKey { .. } | Gap::CertificateSecrets | Gap::Manifests(_)
         )
     };
-    let gaps: Vec<_> = cx.scene.gaps.iter().filter(is_fault).collect();
-    let all: Vec<_> = cx.scene.findings.iter().collect();
+    let gaps: Vec<_> = cx.status.gaps.iter().filter(is_fault).collect();
+    let all: Vec<_> = cx.status.findings.iter().collect();
     let body = html! {
         @for gap in &gaps { (findings::gap(cx, gap)) }
-        @if !all.is_empty() { (findings::list(cx, &all)) } @else if cx.scene.own_nodes().all(|it| it.silence.is_some()) {
+        @if !all.is_empty() { (findings::list(cx, &all)) } @else if cx.status.own_nodes().all(|it| it.unreachable.is_some()) {
             (note(
                 Tone::Unknown,
                 &t!(cx, "No node could be examined", "无法检查任何节点"),
@@ -173,7 +173,7 @@ fn note(tone: Tone, title: &str, remark: &str) -> Markup {
 }
 
 fn waiting(cx: &Context) -> Markup {
-    let (mine, others): (Vec<_>, Vec<_>) = cx.scene.approvals.iter().partition(|it| !it.may_vote.is_empty());
+    let (mine, others): (Vec<_>, Vec<_>) = cx.status.approvals.iter().partition(|it| !it.may_vote.is_empty());
     let remark = match others.len() {
         0 => t!(cx, "No change is open to a vote.", "当前没有待表决的变更。"),
         count => t!(
@@ -182,7 +182,7 @@ fn waiting(cx: &Context) -> Markup {
             "等待其他机构表决的变更：{count} 项"
         ),
     };
-    let is_partial = cx.scene.groups.iter().any(|it| it.chain.is_none());
+    let is_partial = cx.status.groups.iter().any(|it| it.chain.is_none());
     let hidden = findings::hidden_votes(cx);
     let body = html! {
         @if let Some(hidden) = &hidden { (hidden) }
@@ -193,7 +193,7 @@ fn waiting(cx: &Context) -> Markup {
         } @else if hidden.is_none() { (note(Tone::Good, &t!(cx, "Nothing waits for you", "没有等待您的事项"), &remark)) }
     };
     let aside =
-        html! { @if !cx.scene.approvals.is_empty() { a href="/approvals" { (t!(cx, "See all", "查看全部")) " →" } } };
+        html! { @if !cx.status.approvals.is_empty() { a href="/approvals" { (t!(cx, "See all", "查看全部")) " →" } } };
     ui::card_with("waiting", t!(cx, "Waits for your vote", "等待您的投票"), aside, body)
 }
 

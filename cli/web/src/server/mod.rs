@@ -53,26 +53,26 @@ pub struct WebArgs {
 ///
 /// # Errors
 /// If the namespace cannot be read at the start, or the port is taken.
-pub async fn serve(lookout: StatusClient, args: &WebArgs, selectors: Vec<String>) -> anyhow::Result<ExitStatus> {
+pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>) -> anyhow::Result<ExitStatus> {
     // A new port is a new origin. An earlier holder of a known port could have left a service worker there, which would see the key.
     let wanted = args.port.unwrap_or(0);
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, wanted)).await;
     let listener =
         listener.with_context(|| format!("listen on 127.0.0.1:{wanted}; choose another port with --port"))?;
-    let scene = lookout.glance().await?;
+    let status = client.fetch().await?;
     let port = listener.local_addr()?.port();
     let keys = Keys::new(port)?;
     let address = format!("http://127.0.0.1:{port}/?key={}", keys.key);
     output::line_to_stderr(&format!(
         "The web console of {} acts with your rights, so keep its address to yourself. Ctrl-C ends it.",
-        scene.namespace
+        status.namespace
     ));
     output::text(&format!("{address}\n"))?;
     let _redirect = if args.no_open { None } else { open_browser(&address) };
-    let watch = Arc::new(Watch::new(scene));
-    let backend = Arc::new(Backend::new(lookout));
+    let watch = Arc::new(Watch::new(status));
+    let backend = Arc::new(Backend::new(client));
     let server = Server::new(keys, Arc::clone(&watch), Arc::clone(&backend), selectors);
-    let mut looking = tokio::spawn(async move { watch.run(&backend).await });
+    let mut refreshing = tokio::spawn(async move { watch.run(&backend).await });
     let mut connections = FuturesUnordered::new();
     loop {
         tokio::select! {
@@ -83,7 +83,7 @@ pub async fn serve(lookout: StatusClient, args: &WebArgs, selectors: Vec<String>
             },
             Some(()) = connections.next() => {}
             // Pages that say "live" must not outlast the loop.
-            ended = &mut looking => anyhow::bail!("the look at the namespace has ended: {ended:?}"),
+            ended = &mut refreshing => anyhow::bail!("the look at the namespace has ended: {ended:?}"),
         }
     }
 }

@@ -32,7 +32,7 @@ use crate::{routes, t};
 const READERS_MAX: usize = 64;
 /// Bytes of a posted form.
 const FORM_BYTES_MAX: usize = 64 << 10;
-/// A page that has no current scene after so long says that the nodes are being asked.
+/// A page that has no current status after so long says that the nodes are being asked.
 const LOADING_AFTER: Duration = Duration::from_secs(2);
 /// The time for one route. A vote waits half a minute for its block.
 const ROUTE_TIME_MAX: Duration = Duration::from_secs(60);
@@ -118,23 +118,23 @@ impl Server {
         let permit = Arc::clone(&self.streams)
             .try_acquire_owned()
             .map_err(|_| Refusal::Busy)?;
-        let mut sights = self.watch.subscribe();
-        sights.mark_changed();
-        let state = (sights, permit, self.keys.run.clone());
-        let events = futures::stream::unfold(state, |(mut sights, permit, run)| async move {
-            sights.changed().await.ok()?;
+        let mut updates = self.watch.subscribe();
+        updates.mark_changed();
+        let state = (updates, permit, self.keys.run.clone());
+        let events = futures::stream::unfold(state, |(mut updates, permit, run)| async move {
+            updates.changed().await.ok()?;
             let event = Event::default().data(run.as_str());
-            Some((Ok::<_, Infallible>(event), (sights, permit, run)))
+            Some((Ok::<_, Infallible>(event), (updates, permit, run)))
         });
         Ok(Sse::new(events).into_response())
     }
 
     async fn page(&self, headers: &HeaderMap, address: Address, form: Option<Fields>) -> Response {
         let patience = if form.is_some() { ROUTE_TIME_MAX } else { LOADING_AFTER };
-        let sight = self.watch.sight(patience).await;
+        let latest = self.watch.latest(patience).await;
         let cx = Context {
-            scene: sight.scene,
-            recent: sight.recent,
+            status: latest.status,
+            recent: latest.recent,
             address,
             language: language(headers),
             now: Timestamp::now(),
@@ -143,7 +143,7 @@ impl Server {
         };
         let route = async {
             match &form {
-                _ if !sight.is_current => Ok(troubles::loading(&cx).into()),
+                _ if !latest.is_current => Ok(troubles::loading(&cx).into()),
                 Some(form) => routes::post(&cx, &self.backend, form).await,
                 None => routes::get(&cx, &self.backend, &self.explorer).await,
             }
@@ -163,9 +163,9 @@ impl Server {
             theme: cookies(headers, "althing-theme")
                 .find_map(Theme::named)
                 .unwrap_or_default(),
-            is_loading: !sight.is_current,
-            last_heard: sight.last_heard,
-            failure: sight.failure,
+            is_loading: !latest.is_current,
+            last_heard: latest.last_heard,
+            failure: latest.failure,
             run: self.keys.run.clone(),
         };
         (page.status, Html(layout::document(&cx, &frame, &page).0)).into_response()

@@ -16,23 +16,23 @@ use tokio::time::{Instant, sleep_until};
 use crate::backend::Backend;
 use crate::recent::Recent;
 
-/// The least time from one look to the next.
+/// The least time from one refresh to the next.
 const PERIOD: Duration = Duration::from_millis(500);
 /// Pages are told of a change at least so often, because their charts and ages move with the clock.
 const TICK: Duration = Duration::from_secs(5);
-/// Pages are told of a failure when a look takes longer. It exceeds [`TICK`], so the late result is always published.
+/// Pages are told of a failure when a refresh takes longer. It exceeds [`TICK`], so the late result is always published.
 const LATE: Duration = Duration::from_secs(8);
 /// The loop rests when it has had no reader for so long.
 const LINGER: Duration = Duration::from_secs(10);
 
-/// The result of the last look.
+/// The result of the last refresh.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct LatestStatus {
-    pub scene: Arc<NamespaceStatus>,
+    pub status: Arc<NamespaceStatus>,
     pub recent: Arc<BTreeMap<GroupId, Recent>>,
-    /// Set while no own node answers, or the look fails: the time of the last look that had an answer.
+    /// Set while no own node answers, or the refresh fails: the time of the last refresh that had an answer.
     pub last_heard: Option<Timestamp>,
-    /// The reason why the namespace could not be read. `scene` is an earlier one then.
+    /// The reason why the namespace could not be read. `status` is an earlier one then.
     pub failure: Option<String>,
     /// False while the loop rests.
     pub is_current: bool,
@@ -40,21 +40,21 @@ pub(super) struct LatestStatus {
 
 #[derive(Debug)]
 pub(super) struct Watch {
-    sight: watch::Sender<LatestStatus>,
+    latest: watch::Sender<LatestStatus>,
     wanted: Notify,
 }
 
 impl Watch {
-    pub(super) fn new(scene: NamespaceStatus) -> Self {
-        let sight = LatestStatus {
-            scene: Arc::new(scene),
+    pub(super) fn new(status: NamespaceStatus) -> Self {
+        let latest = LatestStatus {
+            status: Arc::new(status),
             recent: Arc::default(),
             last_heard: None,
             failure: None,
             is_current: false,
         };
         Self {
-            sight: watch::Sender::new(sight),
+            latest: watch::Sender::new(latest),
             wanted: Notify::new(),
         }
     }
@@ -62,32 +62,32 @@ impl Watch {
     /// The loop runs as long as the receiver lives.
     pub(super) fn subscribe(&self) -> watch::Receiver<LatestStatus> {
         self.wanted.notify_one();
-        self.sight.subscribe()
+        self.latest.subscribe()
     }
 
-    /// A current sight, or an old one if none comes within `patience`.
-    pub(super) async fn sight(&self, patience: Duration) -> LatestStatus {
-        let mut sights = self.subscribe();
-        drop(tokio::time::timeout(patience, sights.wait_for(|sight| sight.is_current)).await);
-        self.sight.borrow().clone()
+    /// A current status, or an old one if none comes within `patience`.
+    pub(super) async fn latest(&self, patience: Duration) -> LatestStatus {
+        let mut updates = self.subscribe();
+        drop(tokio::time::timeout(patience, updates.wait_for(|latest| latest.is_current)).await);
+        self.latest.borrow().clone()
     }
 
-    /// A late look goes on, or a slow cluster would never be seen.
-    async fn await_look(
+    /// A late refresh goes on, or a slow cluster would never be seen.
+    async fn await_refresh(
         &self,
-        mut looking: impl Future<Output = LatestStatus> + Unpin,
+        mut refreshing: impl Future<Output = LatestStatus> + Unpin,
         patience: Duration,
         heard: Option<Timestamp>,
     ) -> LatestStatus {
-        if let Ok(sight) = tokio::time::timeout(patience, &mut looking).await {
-            return sight;
+        if let Ok(latest) = tokio::time::timeout(patience, &mut refreshing).await {
+            return latest;
         }
-        self.sight.send_modify(|sight| {
-            sight.failure = Some(format!("no answer within {} s; still waiting", patience.as_secs()));
-            sight.last_heard = heard;
-            sight.is_current = true;
+        self.latest.send_modify(|latest| {
+            latest.failure = Some(format!("no answer within {} s; still waiting", patience.as_secs()));
+            latest.last_heard = heard;
+            latest.is_current = true;
         });
-        looking.await
+        refreshing.await
     }
 
     pub(super) async fn run(&self, backend: &Backend) {
@@ -98,27 +98,27 @@ impl Watch {
             let mut told = Instant::now();
             while read.elapsed() < LINGER {
                 let began = Instant::now();
-                let old = self.sight.borrow().clone();
+                let old = self.latest.borrow().clone();
                 let last_heard = heard;
-                let looking = Box::pin(look(backend, &old, &mut heard));
-                let sight = self.await_look(looking, LATE, last_heard).await;
-                if sight != old || told.elapsed() >= TICK {
-                    self.sight.send_replace(sight);
+                let refreshing = Box::pin(refresh(backend, &old, &mut heard));
+                let latest = self.await_refresh(refreshing, LATE, last_heard).await;
+                if latest != old || told.elapsed() >= TICK {
+                    self.latest.send_replace(latest);
                     told = Instant::now();
                 }
                 sleep_until(began + PERIOD).await;
-                if self.wanted.notified().now_or_never().is_some() || self.sight.receiver_count() > 0 {
+                if self.wanted.notified().now_or_never().is_some() || self.latest.receiver_count() > 0 {
                     read = Instant::now();
                 }
             }
-            self.sight.send_modify(|sight| sight.is_current = false);
+            self.latest.send_modify(|latest| latest.is_current = false);
         }
     }
 }
 
-async fn look(backend: &Backend, old: &LatestStatus, heard: &mut Option<Timestamp>) -> LatestStatus {
-    let scene = match backend.lookout().look().await {
-        Ok(scene) => scene,
+async fn refresh(backend: &Backend, old: &LatestStatus, heard: &mut Option<Timestamp>) -> LatestStatus {
+    let status = match backend.client().diagnose().await {
+        Ok(status) => status,
         Err(error) => {
             return LatestStatus {
                 failure: Some(describe_error(&error)),
@@ -128,17 +128,17 @@ async fn look(backend: &Backend, old: &LatestStatus, heard: &mut Option<Timestam
             };
         }
     };
-    let is_heard = scene.own_nodes().any(|node| node.silence.is_none());
+    let is_heard = status.own_nodes().any(|node| node.unreachable.is_none());
     if is_heard {
         *heard = Some(Timestamp::now());
     }
     let mut following = vec![];
-    for group in &scene.groups {
-        following.push(follow(backend, &scene, group.id, old.recent.get(&group.id)));
+    for group in &status.groups {
+        following.push(follow(backend, &status, group.id, old.recent.get(&group.id)));
     }
     let recent = join_all(following).await.into_iter().flatten().collect();
     LatestStatus {
-        scene: Arc::new(scene),
+        status: Arc::new(status),
         recent: Arc::new(recent),
         last_heard: heard.filter(|_| !is_heard),
         failure: None,
@@ -146,16 +146,16 @@ async fn look(backend: &Backend, old: &LatestStatus, heard: &mut Option<Timestam
     }
 }
 
-/// Keeps the old blocks if no member gives new ones. The scene already says which nodes do not answer.
+/// Keeps the old blocks if no member gives new ones. The status already says which nodes do not answer.
 async fn follow(
     backend: &Backend,
-    scene: &NamespaceStatus,
+    status: &NamespaceStatus,
     group: GroupId,
     old: Option<&Recent>,
 ) -> Option<(GroupId, Recent)> {
     let mut recent = old.cloned().unwrap_or_default();
-    let is_new = scene.group(group)?.height != old.map(Recent::height);
-    let is_read = is_new && recent.follow(backend, scene, group).await.is_ok();
+    let is_new = status.group(group)?.height != old.map(Recent::height);
+    let is_read = is_new && recent.follow(backend, status, group).await.is_ok();
     (is_read || old.is_some()).then_some((group, recent))
 }
 
@@ -164,15 +164,18 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_late_look_is_reported_and_still_awaited() {
+    async fn a_late_refresh_is_reported_and_still_awaited() {
         let watch = Watch::new(crate::network::tests::consortium(3));
-        let mut sights = watch.subscribe();
-        let answer = sights.borrow().clone();
+        let mut updates = watch.subscribe();
+        let answer = updates.borrow().clone();
         // It answers only after the pages have been told.
-        let looking = Box::pin(async move {
-            drop(sights.wait_for(|it| it.failure.is_some() && it.is_current).await);
+        let refreshing = Box::pin(async move {
+            drop(updates.wait_for(|it| it.failure.is_some() && it.is_current).await);
             answer
         });
-        assert_eq!(watch.await_look(looking, Duration::ZERO, None).await.failure, None);
+        assert_eq!(
+            watch.await_refresh(refreshing, Duration::ZERO, None).await.failure,
+            None
+        );
     }
 }

@@ -6,11 +6,11 @@ use althing_cli::status::Platform;
 const NAMESPACED: [&str; 6] = ["approvals", "bridge", "console", "logs", "recover", "vote"];
 
 /// The line with the selectors and the namespace. Those of other programs stay as they are.
-pub(super) fn aimed(place: Platform, namespace: &str, selectors: &[String], line: &str) -> String {
+pub(super) fn aimed(platform: Platform, namespace: &str, selectors: &[String], line: &str) -> String {
     let aim = |command: &str| {
         let mut words: Vec<&str> = command.split(' ').collect();
         // kubectl finds a plugin only if no option stands before its name.
-        let (at, is_namespaced) = match (place, words.as_slice()) {
+        let (at, is_namespaced) = match (platform, words.as_slice()) {
             (Platform::Machine, ["althing", verb, ..]) => (2, NAMESPACED.contains(verb)),
             (Platform::Cluster, ["kubectl", "althing", _, ..]) => (3, true),
             (Platform::Cluster, ["kubectl", ..]) => (1, true),
@@ -26,7 +26,7 @@ pub(super) fn aimed(place: Platform, namespace: &str, selectors: &[String], line
         }
         words.join(" ")
     };
-    match place {
+    match platform {
         // A quoted path may hold any text.
         Platform::Machine => aim(line),
         Platform::Cluster => line.split(" && ").map(aim).collect::<Vec<_>>().join(" && "),

@@ -91,7 +91,7 @@ pub fn empty(title: impl Render, help: Markup) -> Markup {
 
 /// A line to type, with a button that copies it. It gets the options that make it act on this consortium.
 pub fn command(cx: &Context, line: &str) -> Markup {
-    let line = aim::aimed(cx.scene.place, cx.scene.namespace.as_str(), &cx.selectors, line);
+    let line = aim::aimed(cx.status.platform, cx.status.namespace.as_str(), &cx.selectors, line);
     html! { div.command { code translate="no" { (line) } (copy(cx, &line)) } }
 }
 

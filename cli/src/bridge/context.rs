@@ -41,7 +41,7 @@ pub(super) struct Choice {
 /// A backend waits only as long as suits `status`. All requests here may be repeated.
 const ATTEMPTS: usize = 3;
 
-pub(super) struct Site {
+pub(super) struct BridgeContext {
     pub declared: ValidatedBridge,
     /// By agency, as far as they are known.
     pub accounts: BTreeMap<String, Address>,
@@ -51,11 +51,11 @@ pub(super) struct Site {
     pub stop: Option<BridgeVerdict>,
 }
 
-impl Site {
+impl BridgeContext {
     pub(super) async fn open(backend: &Arc<dyn Backend>, choice: &Choice) -> anyhow::Result<Self> {
         let observation = backend.observe().await?;
         let namespace = &observation.index.namespace;
-        let program = observation.place.program();
+        let program = observation.platform.program();
         let manifests = observation.manifests.as_ref();
         let manifests = manifests
             .with_context(|| format!("the manifests of {namespace} cannot be read; `{program} doctor` says why"))?;
@@ -79,8 +79,8 @@ impl Site {
         let declared = validate(name, object)
             .map_err(|(Hold::Pending(it) | Hold::Stalled(it))| anyhow!("Bridge {name}: {}", it.message))?;
 
-        let status = observation.status(&ObjectRef::Bridge(name.clone()));
-        let reported = status.into_iter().flat_map(|it| &it.facts.signers);
+        let recorded = observation.status(&ObjectRef::Bridge(name.clone()));
+        let reported = recorded.into_iter().flat_map(|it| &it.facts.signers);
         let reported = reported.filter_map(|it| Some((it.agency.clone(), it.account.parse().ok()?)));
         let given = declared
             .signers
@@ -88,11 +88,11 @@ impl Site {
             .filter_map(|(agency, account)| Some((agency.to_string(), (*account)?)));
         let accounts = reported.chain(given).collect();
 
-        let scene = NamespaceStatus::of(&observation);
-        let state = scene.bridges.iter().find(|it| it.name == *name);
+        let status = NamespaceStatus::of(&observation);
+        let state = status.bridges.iter().find(|it| it.name == *name);
         let stop = state.map(|it| it.verdict).filter(|it| it.is_stop());
         let foreign = match (&declared.foreign, &choice.foreign_url) {
-            (Foreign::Group(group, _), _) => group_client(backend, &scene, group).await?,
+            (Foreign::Group(group, _), _) => group_client(backend, &status, group).await?,
             (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
             (Foreign::Chain(id), None) => {
                 let secret = object.spec.foreign.endpoints_secret_name.as_deref().unwrap_or_default();
@@ -100,7 +100,7 @@ impl Site {
                 Client::of_urls(*id, &urls.context("find the foreign chain, for want of --foreign-url")?)?
             }
         };
-        let home = group_client(backend, &scene, &declared.group).await?;
+        let home = group_client(backend, &status, &declared.group).await?;
         Ok(Self {
             declared,
             accounts,
@@ -153,18 +153,18 @@ impl Site {
 /// Asks the own members of a group, the most advanced first.
 async fn group_client(
     backend: &Arc<dyn Backend>,
-    scene: &NamespaceStatus,
+    status: &NamespaceStatus,
     group: &GroupName,
 ) -> anyhow::Result<Client> {
     let genesis = backend.genesis(group).await?;
-    let mut hosts: Vec<_> = scene
+    let mut hosts: Vec<_> = status
         .hosts(genesis.group_id)
         .filter(|(_, it)| it.height.is_some())
         .collect();
     ensure!(
         !hosts.is_empty(),
         "no member of Group {group} in {} answers",
-        scene.namespace
+        status.namespace
     );
     hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
     let transports = hosts.into_iter().map(|(node, _)| -> Box<dyn Transport> {
