@@ -28,12 +28,12 @@ pub const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
 pub type Pending<'a, T> = Pin<Box<dyn Future<Output = anyhow::Result<T>> + Send + 'a>>;
 
 /// A file that should hold a contract's ABI. It is not checked yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct AbiFile {
     /// `contracts/Token.json`, or `CONFIGMAP/KEY`.
     pub name: String,
     /// Its content, or why that cannot be read.
-    pub text: Result<String, String>,
+    pub text: anyhow::Result<String>,
 }
 
 /// What is known about a namespace without querying its nodes.

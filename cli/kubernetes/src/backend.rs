@@ -522,7 +522,7 @@ mod tests {
         trust: &str,
         issuer: &CertifiedIssuer<'static, KeyPair>,
         admin: Option<&AdminCredentials>,
-    ) -> Result<Value, String> {
+    ) -> anyhow::Result<Value> {
         let (ours, theirs) = tokio::io::duplex(64 * 1024);
         let request = json!({});
         let response = async {
@@ -533,7 +533,7 @@ mod tests {
             exchange(&mut connection, "/", Some(&request)).await
         };
         let (answer, ()) = tokio::join!(response, serve(theirs, issuer));
-        parse(&NodeName::new("node-0").unwrap(), answer).map_err(|error| error.to_string())
+        parse(&NodeName::new("node-0").unwrap(), answer)
     }
 
     #[tokio::test]
@@ -547,18 +547,18 @@ mod tests {
         };
         let trust = issuer.pem();
         assert_eq!(
-            ask(&trust, &issuer, None).await,
-            Ok(json!({"path": "/", "shown": false}))
+            ask(&trust, &issuer, None).await.unwrap(),
+            json!({"path": "/", "shown": false})
         );
         assert_eq!(
-            ask(&trust, &issuer, Some(&admin)).await,
-            Ok(json!({"path": "/", "shown": true}))
+            ask(&trust, &issuer, Some(&admin)).await.unwrap(),
+            json!({"path": "/", "shown": true})
         );
     }
 
     #[tokio::test]
     async fn a_node_of_another_chain_is_not_asked() {
         let error = ask(&chain().pem(), &chain(), None).await.unwrap_err();
-        assert!(error.contains("certificate"), "{error}");
+        assert!(error.to_string().contains("certificate"), "{error}");
     }
 }

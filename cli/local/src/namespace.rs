@@ -37,7 +37,7 @@ const CONTRACTS: &str = "contracts";
 type Versions = Vec<(PathBuf, Option<SystemTime>)>;
 /// A genesis with the time of its file.
 type Recorded = (Option<SystemTime>, Arc<Genesis>);
-type Declared = Result<Arc<NamespaceManifests>, String>;
+type Declared = Result<Arc<NamespaceManifests>, Gap>;
 
 /// A namespace of this machine. Its nodes serve plain HTTP on loopback.
 #[derive(Debug)]
@@ -90,14 +90,21 @@ impl LocalBackend {
 
     /// Parses the manifests again only after a change: checking them takes longer than the rest of a look.
     fn declared(&self, source: &Path) -> Declared {
-        let files = manifest_files(source).map_err(|error| describe_error(&error))?;
+        let unreadable = |error| Gap::Manifests(describe_error(&error));
+        let files = manifest_files(source).map_err(unreadable)?;
         let versions: Versions = files.into_iter().map(|it| (it.clone(), modified(&it))).collect();
         let mut kept = self.manifests.lock().unwrap_or_else(PoisonError::into_inner);
         kept.take_if(|(of, _)| *of != versions);
         let read = || {
-            let mut all = up::read(source).map_err(|error| describe_error(&error))?.namespaces;
+            let mut all = up::read(source).map_err(unreadable)?.namespaces;
             let found = all.remove(&self.namespace).map(Arc::new);
-            found.ok_or_else(|| format!("{} declares nothing in namespace {}", source.display(), self.namespace))
+            found.ok_or_else(|| {
+                Gap::Manifests(format!(
+                    "{} declares nothing in namespace {}",
+                    source.display(),
+                    self.namespace
+                ))
+            })
         };
         kept.get_or_insert_with(|| (versions, read())).1.clone()
     }
@@ -175,7 +182,9 @@ impl LocalBackend {
         let source = self.source();
         let declared = match &source {
             Some(source) => self.declared(source),
-            None => Err("no folder is recorded; run althing up -f DIR".to_owned()),
+            None => Err(Gap::Manifests(
+                "no folder is recorded; run althing up -f DIR".to_owned(),
+            )),
         };
         let mut index = read_index(&self.local, &self.namespace)?;
         let manifests = declared.iter().flat_map(|manifests| &manifests.groups);
@@ -194,7 +203,7 @@ impl LocalBackend {
         Ok(Observation {
             platform: Platform::Machine,
             edition: edition.unwrap_or(Cryptography::Standard),
-            gaps: declared.clone().err().map(Gap::Manifests).into_iter().collect(),
+            gaps: declared.clone().err().into_iter().collect(),
             manifests: declared.ok(),
             source,
             statuses,
@@ -278,10 +287,10 @@ impl LocalBackend {
         let read = |file: &PathBuf| AbiFile {
             name: format!("{CONTRACTS}/{}", file.file_name().unwrap_or_default().display()),
             text: match fs::metadata(file).map_or(0, |it| it.len()) {
-                length if length > ABI_FILE_BYTES_MAX as u64 => Err(format!(
+                length if length > ABI_FILE_BYTES_MAX as u64 => Err(anyhow::anyhow!(
                     "it has {length} bytes; at most {ABI_FILE_BYTES_MAX} are accepted"
                 )),
-                _ => fs::read_to_string(file).map_err(|error| error.to_string()),
+                _ => fs::read_to_string(file).map_err(Into::into),
             },
         };
         files.iter().take(ABI_FILES_MAX).map(read).collect()

@@ -21,7 +21,7 @@ pub struct Phrase(String);
 /// The error for a text that does not consist of exactly thirty digits.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a phrase has {DIGITS} digits; put it in quotation marks")]
-pub(super) struct InvalidPhrase;
+pub struct InvalidPhrase;
 
 impl FromStr for Phrase {
     type Err = InvalidPhrase;

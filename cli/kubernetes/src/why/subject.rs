@@ -87,11 +87,11 @@ mod tests {
     use super::*;
     use crate::testing::healthy;
 
-    fn found(text: &str) -> Result<String, String> {
+    fn found(text: &str) -> anyhow::Result<String> {
         let (snapshot, _) = healthy();
         let scope = Scope::Namespace("trade".to_owned());
         let snapshot = [snapshot];
-        let found = find(&snapshot, text, &scope).map_err(|error| error.to_string())?;
+        let found = find(&snapshot, text, &scope)?;
         Ok(found[0].1[0].to_string())
     }
 
@@ -104,9 +104,9 @@ mod tests {
             "ledgernodes/node-1",
             "node.althing.dev/node-1",
         ] {
-            assert_eq!(found(text).as_deref(), Ok("Node/node-1"), "{text}");
+            assert_eq!(found(text).unwrap(), "Node/node-1", "{text}");
         }
-        assert_eq!(found("agcy/agency-a").as_deref(), Ok("Agency/agency-a"));
+        assert_eq!(found("agcy/agency-a").unwrap(), "Agency/agency-a");
     }
 
     #[test]
@@ -114,12 +114,19 @@ mod tests {
         assert!(
             found("node/node-9")
                 .unwrap_err()
+                .to_string()
                 .contains("no Node node-9 in namespace trade")
         );
-        assert!(found("group/node-1").unwrap_err().contains("no Group node-1"));
+        assert!(
+            found("group/node-1")
+                .unwrap_err()
+                .to_string()
+                .contains("no Group node-1")
+        );
         assert!(
             found("pod/node-1-0")
                 .unwrap_err()
+                .to_string()
                 .contains("accepted are consortium, agency, group, node")
         );
     }

@@ -89,11 +89,11 @@ fn as_read(path: &Path, file: &[u8]) -> String {
 }
 
 /// Calls `visit` with every certificate of a file, the leaf first.
-fn for_each_certificate(text: &str, mut visit: impl FnMut(&X509Certificate<'_>)) -> Result<usize, String> {
+fn for_each_certificate(text: &str, mut visit: impl FnMut(&X509Certificate<'_>)) -> anyhow::Result<usize> {
     let mut count = 0;
     for pem in Pem::iter_from_buffer(text.as_bytes()) {
-        let pem = pem.map_err(|error| error.to_string())?;
-        visit(&pem.parse_x509().map_err(|error| error.to_string())?);
+        let pem = pem?;
+        visit(&pem.parse_x509()?);
         count += 1;
     }
     Ok(count)
@@ -142,7 +142,7 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
         Err(why) => vec![Finding::problem(
             location,
             Symptom::NoCertificate,
-            why,
+            why.to_string(),
             "run althing up: it writes the file again",
         )],
     }

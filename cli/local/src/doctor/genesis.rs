@@ -2,9 +2,11 @@
 
 use std::fs;
 
+use althing_cli::describe_error;
 use althing_cli::doctor::{Finding, Symptom, UP};
 use althing_operator::plan::ProcessGroup;
 use althing_types::genesis::{GenesisDifference, differences, parse_canonical, parse_genesis};
+use anyhow::Context;
 
 use super::snapshot::NodeSnapshot;
 
@@ -32,7 +34,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
             });
         }
         Ok(differing) => describe_differences(&differing),
-        Err(why) => why,
+        Err(error) => describe_error(&error),
     };
     Some(Finding::problem(
         location,
@@ -47,12 +49,12 @@ fn compare(
     snapshot: &NodeSnapshot<'_>,
     group: &ProcessGroup,
     file: &std::path::Path,
-) -> Result<Vec<GenesisDifference>, String> {
+) -> anyhow::Result<Vec<GenesisDifference>> {
     let record = snapshot.layout.genesis(&snapshot.node.process.namespace, &group.name);
-    let read = |path: &std::path::Path| fs::read(path).map_err(|error| format!("{}: {error}", path.display()));
-    let recorded = parse_canonical(&read(&record)?).map_err(|error| format!("{}: {error}", record.display()))?;
+    let read = |path: &std::path::Path| fs::read(path).with_context(|| path.display().to_string());
+    let recorded = parse_canonical(&read(&record)?).with_context(|| record.display().to_string())?;
     let text = String::from_utf8_lossy(&read(file)?).into_owned();
-    let found = parse_genesis(&file.display().to_string(), &text).map_err(|error| error.to_string())?;
+    let found = parse_genesis(&file.display().to_string(), &text)?;
     Ok(differences(&found, &recorded))
 }
 

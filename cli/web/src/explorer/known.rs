@@ -45,9 +45,9 @@ impl Files {
         for AbiFile { name, text } in files {
             let stem = name.rsplit('/').next().unwrap_or_default();
             let stem = stem.rsplit_once('.').map_or(stem, |(stem, _)| stem);
-            match text.and_then(|text| Interface::parse(stem, &text).map_err(|error| describe_error(&error))) {
+            match text.and_then(|text| Interface::parse(stem, &text)) {
                 Ok(interface) => parsed.read.push((name, Arc::new(interface))),
-                Err(why) => parsed.skipped.push((name, why)),
+                Err(error) => parsed.skipped.push((name, describe_error(&error))),
             }
         }
         parsed
@@ -138,11 +138,13 @@ impl Memory {
         // Without the right to list ConfigMaps, pages still work, and say so as for a malformed file.
         let found = backend.abi_files().await.unwrap_or_else(|error| {
             let name = "althing.dev/abi".to_owned();
-            let text = Err(describe_error(&error));
+            let text = Err(error);
             vec![AbiFile { name, text }]
         });
         let mut hasher = DefaultHasher::new();
-        found.iter().for_each(|file| (&file.name, &file.text).hash(&mut hasher));
+        found
+            .iter()
+            .for_each(|file| (&file.name, file.text.as_ref().map_err(describe_error)).hash(&mut hasher));
         let digest = hasher.finish();
         let files = if digest == known.digest {
             known
