@@ -85,7 +85,7 @@ async fn newest_survivor(
             Ok((state, hash)) => survivors.push((name, state, hash)),
             Err(_) if is_forced => {}
             Err(error) => {
-                bail!("Node {name} runs and may have the newest block; --force goes on without it: {error:#}")
+                bail!("Node {name} runs and may have the newest block; --force continues without it: {error:#}")
             }
         }
     }
@@ -186,11 +186,11 @@ async fn check_preconditions(
 ) -> anyhow::Result<()> {
     let id = document.group;
     let status = NamespaceStatus::of(&backend.observe().await?);
-    let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stands_still;
+    let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stalled;
     ensure!(
         !status.group(id).is_some_and(has_quorum),
-        "group {id} needs no recovery: a quorum of its sealers lives. Change its sealers by vote (docs/operations/changes.md); \
-         if it stands still all the same, add --force"
+        "group {id} needs no recovery: a quorum of its sealers is live. Change its sealers by vote (docs/operations/changes.md); \
+         if it is stalled all the same, add --force"
     );
     for (node, member) in status.hosts(id) {
         ensure!(
@@ -405,7 +405,7 @@ impl RecoveryReport {
             ..
         } = self;
         format!(
-            "recovery {digest}: group {group} goes on from block {height} with {} sealers, of which {quorum} must agree on a block; signed with weight {signed} of {needed} needed, {lacks}",
+            "recovery {digest}: group {group} continues from block {height} with {} sealers, of which {quorum} must agree on a block; signed with weight {signed} of {needed} needed, {lacks}",
             sealers.len()
         )
     }

@@ -14,7 +14,7 @@ use crate::terminal::output::{self, Format};
 /// The options of `store verify`.
 #[derive(Debug, Args)]
 pub struct VerifyArgs {
-    /// The node [default: each that has a store]
+    /// The node [default: each that has an external database]
     node: Option<String>,
     /// The group's number [default: each group of the node]
     #[arg(long, value_name = "NUMBER")]
@@ -59,20 +59,20 @@ pub async fn verify(backend: &dyn Backend, args: &VerifyArgs, format: Format) ->
     let mut nodes = nodes_with(backend, |it| it.has_store)?;
     ensure!(
         !nodes.is_empty(),
-        "no node has a store; spec.storage.engine gives it one"
+        "no node has an external database; spec.storage.engine gives it one"
     );
     if let Some(wanted) = &args.node {
         let names = nodes.iter().map(NodeName::as_str).collect::<Vec<_>>().join(", ");
         nodes.retain(|node| node.as_str() == wanted);
         ensure!(
             !nodes.is_empty(),
-            "{wanted} is no node with a store; there are: {names}"
+            "{wanted} is no node with an external database; there are: {names}"
         );
     }
     let mut arguments = vec!["verify-store".to_owned()];
     arguments.extend(args.group.map(|group| format!("--group={group}")));
     arguments.extend(args.scratch.argument()?);
-    run_on_nodes(backend, &nodes, arguments, "verifying the store of", format).await
+    run_on_nodes(backend, &nodes, arguments, "verifying the database of", format).await
 }
 
 /// Runs the node's program for one node after the other, prints its reports, and returns whether all runs succeeded.
@@ -106,6 +106,6 @@ pub(crate) async fn run_on_nodes(
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Check every row of a store against the certified headers; the node may run meanwhile
+    /// Check every row of an external database against the certified headers; the node may run meanwhile
     Verify(VerifyArgs),
 }

@@ -79,7 +79,7 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
         Symptom::Fenced => *reason == Reason::Fenced,
         Symptom::SealersShareStore { .. } => *reason == Reason::SealersShareStore,
         Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
-        Symptom::Standstill => *reason == Reason::Standstill,
+        Symptom::ConsensusStalled => *reason == Reason::ConsensusStalled,
         // The operator quotes the agents in the conditions of their Bridge.
         Symptom::Agent { .. } => message.contains(&shared.why),
         _ => false,

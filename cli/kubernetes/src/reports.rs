@@ -200,7 +200,7 @@ mod tests {
         assert_eq!(status.gaps, [Gap::PortForward]);
         assert_eq!(
             (status.groups[0].verdict, &status.groups[0].source),
-            (Verdict::Well, &None)
+            (Verdict::Healthy, &None)
         );
         let node = &status.nodes[0];
         assert_eq!(
@@ -228,7 +228,7 @@ mod tests {
             conditions.push(condition("QuorumAtRisk", "False", "FaultsTolerated", ""));
             NamespaceStatus::of(&observation(&snapshot, answers)).groups[0].verdict
         };
-        assert_eq!([0, 2].map(verdict), [Verdict::Well, Verdict::Unknown]);
+        assert_eq!([0, 2].map(verdict), [Verdict::Healthy, Verdict::Unknown]);
     }
 
     #[tokio::test]

@@ -30,7 +30,7 @@ node-2  agency-a  ready  1      sealer  7       0    0      2027-02-19
 node-3  agency-a  ready  1      sealer  7       0    0      2027-02-19
 
 GROUP  NAME     PROTOCOL  LEADER  LIVE    HEIGHT  VERDICT
-1      group-1  PBFT      node-3  4 of 4  7       well
+1      group-1  PBFT      node-3  4 of 4  7       healthy
 
 OBJECT            STATE  CERT UNTIL  GENESIS
 Consortium/trade  Ready  -           -

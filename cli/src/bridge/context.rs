@@ -97,7 +97,10 @@ impl BridgeContext {
             (Foreign::Chain(id), None) => {
                 let secret = object.spec.foreign.endpoints_secret_name.as_deref().unwrap_or_default();
                 let urls = backend.secret_text(secret, URLS_FILE).await;
-                Client::of_urls(*id, &urls.context("find the foreign chain, for want of --foreign-url")?)?
+                Client::of_urls(
+                    *id,
+                    &urls.context("find the foreign chain, because --foreign-url is not given")?,
+                )?
             }
         };
         let home = group_client(backend, &status, &declared.group).await?;

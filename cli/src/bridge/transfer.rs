@@ -65,7 +65,7 @@ pub(super) async fn begin(
     let mut progress = Progress::new();
     let program = context.program;
     progress.done(&format!(
-        "Sent. It goes on without this command; to follow it: {program} bridge status {hash}"
+        "Sent. It continues without this command; to follow it: {program} bridge status {hash}"
     ));
     client.confirm(hash).await?;
     let begun = Instant::now();

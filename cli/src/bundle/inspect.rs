@@ -264,7 +264,7 @@ impl ObjectReport {
                 self.add_fact("until", &found.not_after.to_string());
                 if !found.is_valid_at(now) {
                     self.add_problem(&format!(
-                        "its certificate holds from {} to {}",
+                        "its certificate is valid from {} to {}",
                         found.not_before, found.not_after
                     ));
                 }
@@ -368,7 +368,7 @@ mod tests {
         assert!(problems.contains("of another nodeID"), "{problems}");
         let late = at(AGENCY, "2050-01-01T00:00:00Z");
         let problems = late[0].problems.join("; ");
-        assert!(problems.contains("holds from"), "{problems}");
+        assert!(problems.contains("is valid from"), "{problems}");
     }
 
     #[test]

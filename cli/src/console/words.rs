@@ -3,7 +3,7 @@
 /// The reason why a line cannot be split into words.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum SplitError {
-    #[error("a quotation mark is not closed, or its word goes on after it; inside \"...\", write it as \\\"")]
+    #[error("a quotation mark is not closed, or its word continues after it; inside \"...\", write it as \\\"")]
     OpenQuote,
     #[error("a bracket is not closed; put text that begins with one in quotes")]
     OpenList,

@@ -71,12 +71,12 @@ fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
 /// A group that stands still for a cause that does not show here, such as sealers elsewhere that do not reach each other.
 fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let program = status.platform.program();
-    group.stands_still.then(|| {
+    group.stalled.then(|| {
         Finding::problem(
             format!("group {}", group.id),
-            Symptom::Standstill,
+            Symptom::ConsensusStalled,
             format!(
-                "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow lines delay every round",
+                "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow links delay every round",
                 group.live.len(), group.sealers.len()
             ),
             format!("ask the other agencies to run {program} doctor\n{}", quorum_advice(status, group)),
@@ -103,9 +103,9 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
             },
             _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint, and does not vote until a peer supplies the missing blocks or a recovery gives them up (docs/operations/checkpoints.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
-            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its store, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
+            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its database, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
             _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits. If it had a data folder, put that back; if no quorum has one, see docs/operations/ledger-backups.md",
-            _ if member.lacks_store() => "cannot write to its store: see the finding about it",
+            _ if member.lacks_store() => "cannot write to its database: see the finding about it",
             Some(_) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",
         };
@@ -120,7 +120,7 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
         );
     }
     if steps.is_empty() {
-        steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a place for the others\n");
+        steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n");
     }
     steps += &format!(
         "If too many are permanently lost, the committee can recover the group with the others: {} recover",
@@ -149,7 +149,7 @@ pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Fi
     let running = status
         .groups
         .iter()
-        .filter(|it| it.height.is_some() && matches!(it.verdict, Verdict::Well | Verdict::AtRisk));
+        .filter(|it| it.height.is_some() && matches!(it.verdict, Verdict::Healthy | Verdict::AtRisk));
     running.filter_map(|group| {
         let down = group.sealers.iter().filter(|id| !group.live.contains(id));
         let down = down.filter_map(|id| match status.node_by_id(id) {
@@ -176,7 +176,7 @@ pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Fi
         .iter()
         .filter(|it| it.height.is_some() && it.verdict == Verdict::AtRisk && it.faults_tolerated == 0);
     small.map(|group| {
-        let advice = "add sealers if it must go on while one is away";
+        let advice = "add sealers if it must continue while one is down";
         Finding::warning(
             format!("group {}", group.id),
             Symptom::NoSpareSealer,

@@ -34,7 +34,7 @@ pub(super) fn refusals(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding
     let was_refused =
         named(metrics, "althing_network_dials").any(|dials| dials.label("result") == "refused" && dials.value > 0.0);
     let there = Some(search(&[("event", "refused_by_peer")])).filter(|lines| was_refused && !lines.is_empty());
-    let advice = "if the line is recent, ask the agency at that address to run doctor, which explains the reason";
+    let advice = "if the log line is recent, ask the agency at that address to run doctor, which explains the reason";
     here.chain(there.map(|lines| Finding::warning(node, Symptom::RefusedByPeer, lines, advice)))
         .collect()
 }
@@ -92,7 +92,7 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
         ),
         "penalty" => (
             "the peer sent malformed or false messages, and was kept out for a while",
-            "ask the peer's agency; if it goes on, vote the node out of its groups and put it on the deny list",
+            "ask the peer's agency; if it continues, vote the node out of its groups and put it on the deny list",
         ),
         "other_edition" => (
             "the peer uses TLS of the other edition, standard or SM",

@@ -96,7 +96,7 @@ fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Fi
                 format!("{}, group {}", evidence.node.name, sample.label("group")),
                 Symptom::BlockTimeAhead { seconds: ahead as u64 },
                 "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
-                "set the clocks. Blocks go on. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
+                "set the clocks. Blocks continue. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
             )
         })
     });
@@ -121,18 +121,18 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             (Platform::Machine, None) => "run althing up".to_owned(),
         };
         let advice = match log::field(&why, "cause").and_then(|cause| cause.parse().ok()) {
-            Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
+            Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group resumes by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
             Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
             Some(HaltCause::ProtocolVersion) => format!("install the release that the group's sealers run, and run {apply}; the data are sound, leave them where they are"),
-            Some(HaltCause::Configuration) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
+            Some(HaltCause::Configuration) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
             Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/operations/checkpoints.md)"),
-            Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group goes on by itself; if it does not, {restart}. The data are sound, leave them where they are"),
+            Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound, leave them where they are"),
             Some(HaltCause::KeyUnavailable) => format!("correct the Secret of spec.encryption and run {apply}, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are"),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
             Some(HaltCause::StoreRefused) => store::refused(evidence.status.platform),
             Some(HaltCause::Fenced) => store::fenced(evidence.status.platform, node, group),
-            _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups go on. If the data are damaged, see docs/operations/lost.md"),
-            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
+            _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups continue. If the data are damaged, see docs/operations/lost.md"),
+            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups continue. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };
         Finding::problem(format!("{}, group {group}", evidence.node.name), Symptom::Halted, why, advice)
     });
@@ -160,10 +160,10 @@ fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             Symptom::RecoveryRefused,
             why,
             format!(
-                "ask the other agencies which recovery the group went on by, if any: {program} recover GROUP --recorded prints it there. Put that \
+                "ask the other agencies which recovery the group resumed with, if any: {program} recover GROUP --recorded prints it there. Put that \
                  document into spec.recovery of the Group, and remove any other, from conf/group.{group}.recovery too. Where this node has \
-                 gone on without it, stop the node and move data/group{group} away: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
-                 gone on, check the document with {program} recover GROUP --document FILE"
+                 continued without it, stop the node and move data/group{group} away: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
+                 continued, check the document with {program} recover GROUP --document FILE"
             ),
         )
     });
@@ -215,7 +215,7 @@ fn reload_failed(node: &str, metrics: &[Sample]) -> Option<Finding> {
         Finding::problem(
             node,
             Symptom::ReloadFailed,
-            "it goes on with earlier certificates, lists or peers",
+            "it continues with earlier certificates, lists or peers",
             "correct the file that its log names with the alarm reload_failed; a new key and its certificate may reach a pod two minutes apart",
         )
     })
@@ -324,7 +324,10 @@ mod tests {
         let damaged = halted_by(HaltCause::Storage, "the data is corrupt: checksum mismatch");
         assert!(damaged.advice.contains("move it away"), "{damaged}");
         assert!(halted_by(HaltCause::Divergence, "").advice.contains("backups aside"));
-        let plain = halted_by(HaltCause::Configuration, "it is not encrypted, and the node is");
+        let plain = halted_by(
+            HaltCause::Configuration,
+            "it is not encrypted, but encryption is on for this node",
+        );
         assert!(!plain.advice.contains("leave them"), "{plain}");
     }
 

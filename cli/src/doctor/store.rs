@@ -10,7 +10,7 @@ use super::finding::Finding;
 use super::symptom::Symptom;
 use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
-pub(super) const UNAVAILABLE: &str = "bring the database server back, give it room, or correct its address in the Secret; the group then goes on by itself. Keep the node's data";
+pub(super) const UNAVAILABLE: &str = "bring the database server back, free space on it, or correct its address in the Secret; the group then resumes by itself. Keep the node's data";
 
 pub(super) fn refused(platform: Platform) -> String {
     let arrives = match platform {
@@ -22,7 +22,7 @@ pub(super) fn refused(platform: Platform) -> String {
     )
 }
 
-const FENCED: &str = "find the other process that has this node's key and store. If that one is to go on, stop this one for good. Otherwise end it";
+const FENCED: &str = "find the other process that has this node's key and database. If that one is to continue, stop this one for good. Otherwise end it";
 
 /// Returns the advice for a node whose database another process has claimed.
 pub(super) fn fenced(platform: Platform, node: &NodeState, group: impl Display) -> String {
@@ -79,7 +79,7 @@ fn of_member(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -
             location,
             Symptom::StoreSlow,
             why,
-            "every vote and block waits for it: check the server's disks, its standbys and the line to it",
+            "every vote and block waits for it: check the server's disks, its standbys and the network link to it",
         ),
         StoreState::TakingOver => Finding::warning(
             location,

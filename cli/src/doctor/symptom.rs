@@ -41,7 +41,7 @@ pub enum Symptom {
     #[error("tolerates no fault")]
     NoSpareSealer,
     #[error("makes no blocks, although transactions have waited for half a minute")]
-    Standstill,
+    ConsensusStalled,
     #[error("the group has forked at block {height}")]
     Forked { height: u64 },
     #[error("the group is halted on this node")]
@@ -118,19 +118,19 @@ pub enum Symptom {
     ArchiveIncomplete,
 
     // Stores
-    #[error("its store is unavailable")]
+    #[error("its database is unavailable")]
     StoreUnavailable,
-    #[error("its store cannot be used")]
+    #[error("its database cannot be used")]
     StoreRefused,
-    #[error("its store is slow")]
+    #[error("its database is slow")]
     StoreSlow,
-    #[error("another process has claimed its store")]
+    #[error("another process has claimed its database")]
     Fenced,
-    #[error("it copies the latest state from its store")]
+    #[error("it copies the latest state from its database")]
     TakingOver,
-    #[error("its ledger moves into its store")]
+    #[error("its ledger moves into its database")]
     MovingIn,
-    #[error("its ledger moves out of its store")]
+    #[error("its ledger moves out of its database")]
     MovingOut,
     #[error("{count} sealers use one database server")]
     SealersShareStore { count: usize },
@@ -152,8 +152,8 @@ pub enum Symptom {
     CertificateExpired { subject: String },
     #[error("the certificate of {subject} is not valid yet")]
     CertificateNotYetValid { subject: String },
-    #[error("the certificate of {subject} ends soon")]
-    CertificateEndsSoon { subject: String },
+    #[error("the certificate of {subject} expires soon")]
+    CertificateExpiresSoon { subject: String },
     #[error("the file holds no certificate")]
     NoCertificate,
     #[error("the certificate is of another chain")]

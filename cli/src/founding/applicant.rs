@@ -304,7 +304,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
             && roots
                 .into_iter()
                 .any(|root| inspect::verify_issued_by(&welcome.certificate, root).is_ok()),
-        "the certificate in the welcome is not under the chain certificate of the invitation, or does not hold now"
+        "the certificate in the welcome is not under the chain certificate of the invitation, or is not valid now"
     );
     let facts = view.checked_facts(&welcome.objects)?;
     for name in facts.agencies.keys() {

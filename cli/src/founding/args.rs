@@ -146,7 +146,7 @@ pub(super) struct InviteArgs {
     /// The group that it is to join [default: the only one]
     #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
     pub(super) group: Option<GroupName>,
-    /// The days for which the invitation holds
+    /// The days for which the invitation is valid
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..=365))]
     pub(super) days: u16,
     /// The file to write [default: AGENCY-invitation.yaml]

@@ -163,7 +163,7 @@ impl Session<'_> {
                 let seconds = self.timeout.as_secs();
                 let program = self.backend.platform().program();
                 break Err(anyhow::anyhow!(
-                    "after {seconds} s this is still waited for: {why}. `{program} doctor` may say why; repeat this command to go on"
+                    "after {seconds} s this is still waited for: {why}. `{program} doctor` may say why; repeat this command to continue"
                 ));
             }
             progress.waiting_since(started, &format!("waiting: {why}"));
@@ -458,7 +458,7 @@ impl Session<'_> {
                 },
             };
             if started.elapsed() >= self.timeout {
-                bail!("the votes are not cast: {why}; repeat this command to go on");
+                bail!("the votes are not cast: {why}; repeat this command to continue");
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

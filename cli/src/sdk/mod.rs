@@ -90,7 +90,7 @@ impl SdkFolder {
         let taken: Vec<_> = FILES.into_iter().filter(|file| found.contains_key(*file)).collect();
         ensure!(
             is_own || taken.is_empty(),
-            "{destination} holds {}, which this command did not write for {}; nothing was changed. Choose another place",
+            "{destination} holds {}, which this command did not write for {}; nothing was changed. Choose another destination",
             taken.join(", "),
             self.agency
         );

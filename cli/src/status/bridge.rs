@@ -50,7 +50,7 @@ pub struct BridgeState {
 #[serde(rename_all = "camelCase")]
 pub enum BridgeVerdict {
     /// All own agents work, apart from suspended ones.
-    Well,
+    Healthy,
     /// An own agent does not, and the others may suffice.
     Impaired,
     /// The agents that lack are still reading the chains.
@@ -113,7 +113,7 @@ impl BridgeVerdict {
 
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Well => "well",
+            Self::Healthy => "healthy",
             Self::Impaired => "an agent fails",
             Self::Starting => "starting",
             Self::Paused => "paused",
@@ -165,7 +165,7 @@ impl BridgeState {
         } else if self.chains.iter().any(|it| it.foreign.paused || it.home.paused) {
             BridgeVerdict::Paused
         } else if working == own && (best.is_some() || (own > 0 && is_recorded_ready)) {
-            BridgeVerdict::Well
+            BridgeVerdict::Healthy
         } else if starting > 0 && working + starting == own {
             BridgeVerdict::Starting
         } else if working + self.count(AgentHealth::Unknown) == own {
@@ -288,7 +288,7 @@ mod tests {
         use Cause::{CatchingUp, Deficit, EndpointFaulty, NoGas, Unreachable, Unreconciled};
         let fine: Option<&[Cause]> = Some(&[]);
         for (causes, verdict) in [
-            ([fine, fine, Some(&[EndpointFaulty])], BridgeVerdict::Well),
+            ([fine, fine, Some(&[EndpointFaulty])], BridgeVerdict::Healthy),
             (
                 [fine, Some(&[CatchingUp]), Some(&[CatchingUp])],
                 BridgeVerdict::Starting,
@@ -305,7 +305,7 @@ mod tests {
     #[test]
     fn suspended_agents_sign_nothing_and_are_no_fault() {
         let mut bridge = bridge_status([Some(&[]); 3]).bridges.remove(0);
-        let verdicts = [BridgeVerdict::Well, BridgeVerdict::Stopped, BridgeVerdict::Suspended];
+        let verdicts = [BridgeVerdict::Healthy, BridgeVerdict::Stopped, BridgeVerdict::Suspended];
         for (index, verdict) in verdicts.into_iter().enumerate() {
             bridge.signers[index].state = AgentHealth::Suspended;
             assert_eq!(bridge.judge(None, 2, true), verdict);

@@ -17,7 +17,7 @@ pub(super) fn text<'a>(
         let locked = locked.map(|(sums, it)| format!("{} {}", amount::number(sums.locked, it.decimals), it.symbol));
         let under_way = (bridge.chains.as_ref()).map(|it| it.foreign.under_way.saturating_add(it.home.under_way));
         let style = match bridge.verdict {
-            BridgeVerdict::Well => Style::Good,
+            BridgeVerdict::Healthy => Style::Good,
             BridgeVerdict::Stopped | BridgeVerdict::Deficit => Style::Bad,
             BridgeVerdict::Suspended => Style::Dim,
             _ => Style::Waiting,

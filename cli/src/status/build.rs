@@ -151,7 +151,7 @@ impl Observation {
             had_archive_node: self.group_status(id).is_some_and(|it| it.facts.had_archive_node),
             raised: chain.and_then(RaisedVersion::of),
             forked: false,
-            stands_still: false,
+            stalled: false,
             source: None,
             endpoint: None,
             genesis: known.genesis,
@@ -258,7 +258,7 @@ impl Observation {
             // The report calls a group halted that a person has stopped; the gauge does not.
             halted: gauge(HALTED) > 0.0 || open.is_some_and(|open| open.halted.is_some()),
             abstains: gauge(ABSTAINING) > 0.0,
-            stands_still: open.is_some_and(|open| open.stalled),
+            stalled: open.is_some_and(|open| open.stalled),
             forked: open.is_some_and(|open| open.forked_at.is_some()),
             past: open.and_then(|open| open.past.clone()),
             history: open.map(|open| open.history.clone()),
@@ -274,7 +274,7 @@ impl Observation {
             None => MemberHealth::Unknown,
             Some(_) if member.is_outside() => MemberHealth::NotMember,
             Some(_) if member.abstains => MemberHealth::Abstains,
-            Some(_) if member.stands_still => MemberHealth::StandsStill,
+            Some(_) if member.stalled => MemberHealth::Stalled,
             Some(open) if open.takes_part() && !member.lacks_store() => MemberHealth::InSync,
             Some(_) => MemberHealth::NotReady,
         };
@@ -328,7 +328,7 @@ impl Observation {
         let rpc = serving().find_map(|(node, _)| node.listeners.rpc.as_ref());
         group.endpoint = rpc.map(|rpc| format!("{rpc}/group/{id}"));
         group.forked = members().any(|(_, member)| member.forked);
-        group.stands_still = serving().any(|(_, member)| member.stands_still && member.lag == Some(0));
+        group.stalled = serving().any(|(_, member)| member.stalled && member.lag == Some(0));
         // The states of pods are fresher than a Group's status, which stays as it is while no operator runs.
         let unready = members().filter(|(node, member)| {
             member.role == ChainRole::Sealer && matches!(node.state, NodeHealth::Running | NodeHealth::Stopped)
@@ -339,12 +339,12 @@ impl Observation {
             .is_some_and(|status| status.is(ConditionType::Suspended));
         group.verdict = match group.live.len() {
             0 if is_suspended => Verdict::Suspended,
-            _ if group.forked || group.stands_still || group.lacks_quorum() => Verdict::StandsStill,
-            live if live > group.quorum => Verdict::Well,
+            _ if group.forked || group.stalled || group.lacks_quorum() => Verdict::Stalled,
+            live if live > group.quorum => Verdict::Healthy,
             live if live == group.quorum => Verdict::AtRisk,
             _ if self.platform == Platform::Cluster && group.height.is_none() => {
                 match recorded_verdict(self.group_status(id)) {
-                    Verdict::Well | Verdict::AtRisk if is_doubtful => Verdict::Unknown,
+                    Verdict::Healthy | Verdict::AtRisk if is_doubtful => Verdict::Unknown,
                     recorded => recorded,
                 }
             }
@@ -386,13 +386,13 @@ fn recorded_verdict(status: Option<&ObjectStatus>) -> Verdict {
     let Some(status) = status else {
         return Verdict::Unknown;
     };
-    let stopped = [Reason::NoQuorum, Reason::Standstill, Reason::Forked];
+    let stopped = [Reason::NoQuorum, Reason::ConsensusStalled, Reason::Forked];
     if status.conditions.iter().any(|it| stopped.contains(&it.reason)) {
-        return Verdict::StandsStill;
+        return Verdict::Stalled;
     }
     match status.condition(ConditionType::QuorumAtRisk).map(|it| it.status) {
         Some(ConditionStatus::True) => Verdict::AtRisk,
-        Some(ConditionStatus::False) => Verdict::Well,
+        Some(ConditionStatus::False) => Verdict::Healthy,
         Some(ConditionStatus::Unknown) | None => Verdict::Unknown,
     }
 }

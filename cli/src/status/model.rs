@@ -136,7 +136,7 @@ pub struct MemberState {
     /// Whether it seals and does not vote, because its votes may have been lost. It counts as down then.
     pub abstains: bool,
     /// Whether transactions have waited here for half a minute without a block.
-    pub stands_still: bool,
+    pub stalled: bool,
     /// Whether it holds two certified blocks of one height.
     pub forked: bool,
     /// The database server with its ledger, if the node answers and has one.
@@ -181,7 +181,7 @@ pub enum MemberHealth {
     /// By its own report or, for a sealer that cannot be asked, by that of an own node.
     InSync,
     NotReady,
-    StandsStill,
+    Stalled,
     Abstains,
     Forked,
     Halted,
@@ -231,7 +231,7 @@ pub struct GroupState {
     /// Whether an own node holds two certified blocks of one height.
     pub forked: bool,
     /// Whether a member at the newest block reports that transactions wait and no block is made.
-    pub stands_still: bool,
+    pub stalled: bool,
     /// The own node to ask for chain data: the member with the most blocks. Never one that has left or is joining.
     #[serde(skip)]
     pub source: Option<NodeName>,
@@ -281,11 +281,11 @@ impl std::fmt::Display for RaisedVersion {
 #[serde(rename_all = "camelCase")]
 pub enum Verdict {
     /// More sealers than a quorum are live.
-    Well,
+    Healthy,
     /// Exactly a quorum is live.
     AtRisk,
     /// Fewer are live, transactions wait without a block, or the group has forked.
-    StandsStill,
+    Stalled,
     /// All of its own nodes are suspended.
     Suspended,
     Unknown,
@@ -422,9 +422,9 @@ impl GroupState {
 impl Verdict {
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::Well => "well",
+            Self::Healthy => "healthy",
             Self::AtRisk => "one more failure stops it",
-            Self::StandsStill => "stands still",
+            Self::Stalled => "stalled",
             Self::Suspended => "suspended",
             Self::Unknown => "unknown",
         }
@@ -449,7 +449,7 @@ impl From<MemberHealth> for &'static str {
         match health {
             MemberHealth::InSync => "in sync",
             MemberHealth::NotReady => "not ready",
-            MemberHealth::StandsStill => "stands still",
+            MemberHealth::Stalled => "stalled",
             MemberHealth::Abstains => "abstains",
             MemberHealth::Forked => "forked",
             MemberHealth::Halted => "halted",

@@ -314,7 +314,7 @@ fn problem_lines(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> 
 }
 
 fn store_table(statuses: &[NamespaceStatus]) -> Table {
-    let mut table = Table::new(&["NODE", "GROUP", "STORE", "ENGINE", "ADDRESS"]);
+    let mut table = Table::new(&["NODE", "GROUP", "DATABASE", "ENGINE", "ADDRESS"]);
     for node in own_nodes(statuses) {
         for (group, store) in node.groups.iter().filter_map(|it| Some((it.group, it.store.as_ref()?))) {
             let (state, style) = match store.state {
@@ -408,7 +408,7 @@ fn node_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
 /// The gravest fact about a node in one of its groups.
 fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, Style) {
     match (member.map(|member| member.health), node.state) {
-        (Some(health @ (MemberHealth::Forked | MemberHealth::Halted | MemberHealth::StandsStill)), _) => {
+        (Some(health @ (MemberHealth::Forked | MemberHealth::Halted | MemberHealth::Stalled)), _) => {
             (health.into(), Style::Bad)
         }
         (Some(health @ (MemberHealth::Abstains | MemberHealth::NotRunning)), _) => (health.into(), Style::Waiting),
@@ -466,9 +466,9 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
 
 const fn verdict_style(verdict: Verdict) -> Style {
     match verdict {
-        Verdict::Well => Style::Good,
+        Verdict::Healthy => Style::Good,
         Verdict::AtRisk | Verdict::Unknown => Style::Waiting,
-        Verdict::StandsStill => Style::Bad,
+        Verdict::Stalled => Style::Bad,
         Verdict::Suspended => Style::Dim,
     }
 }

@@ -55,7 +55,7 @@ fn verdict_follows_from_the_live_sealers_and_the_protocol() {
         observation.groups.get_mut(&first_group()).unwrap().protocol = Some(protocol);
         NamespaceStatus::of(&observation).groups[0].verdict
     };
-    let wanted = [Verdict::Well, Verdict::AtRisk, Verdict::StandsStill];
+    let wanted = [Verdict::Healthy, Verdict::AtRisk, Verdict::Stalled];
     assert_eq!([5, 4, 3].map(|live| verdict(ConsensusKind::Pbft, live)), wanted);
     assert_eq!([4, 3, 2].map(|live| verdict(ConsensusKind::Raft, live)), wanted);
     assert_eq!(group(vec![node("a", None, &[])]).verdict, Verdict::Unknown);
@@ -64,7 +64,7 @@ fn verdict_follows_from_the_live_sealers_and_the_protocol() {
 #[test]
 fn only_a_sealer_shows_that_sealers_elsewhere_are_gone() {
     for (name, voters, verdict) in [
-        ("a", 1, Verdict::StandsStill),
+        ("a", 1, Verdict::Stalled),
         ("c", 2, Verdict::Unknown),
         ("joiner", 2, Verdict::Unknown),
     ] {
@@ -74,13 +74,13 @@ fn only_a_sealer_shows_that_sealers_elsewhere_are_gone() {
 }
 
 #[test]
-fn group_stands_still_only_when_a_member_at_its_head_says_so() {
-    let stands_still = |reporter: usize| {
+fn group_is_stalled_only_when_a_member_at_its_head_says_so() {
+    let stalled = |reporter: usize| {
         let mut nodes = [("a", 7), ("b", 5), ("free", 7)].map(|(name, height)| node(name, Some(height), &["a", "b"]));
         nodes[reporter].report.as_mut().unwrap().stalled = true;
-        group(nodes.to_vec()).stands_still
+        group(nodes.to_vec()).stalled
     };
-    assert_eq!([0, 1, 2].map(stands_still), [true, false, false]);
+    assert_eq!([0, 1, 2].map(stalled), [true, false, false]);
 }
 
 #[test]
@@ -154,9 +154,9 @@ fn node_ids_in_the_words_of_a_node_get_their_names() {
 fn sealer_is_not_live_when_it_lacks_its_store() {
     for (state, verdict) in [
         (StoreState::Slow, Verdict::AtRisk),
-        (StoreState::Unreachable, Verdict::StandsStill),
-        (StoreState::Refused, Verdict::StandsStill),
-        (StoreState::Fenced, Verdict::StandsStill),
+        (StoreState::Unreachable, Verdict::Stalled),
+        (StoreState::Refused, Verdict::Stalled),
+        (StoreState::Fenced, Verdict::Stalled),
     ] {
         let mut observation = observation(vec![node("a", Some(7), &["a"])]);
         let store = StoreStatus {

@@ -134,7 +134,7 @@ pub(crate) fn bridge_status(causes: [Option<&[Cause]>; 3]) -> NamespaceStatus {
     manifests.bridges.insert(name.clone(), manifest);
     seen.manifests = Some(Arc::new(manifests));
     for (agency, causes) in agencies.into_iter().zip(causes) {
-        let problem = |cause: &Cause| json!({"cause": cause, "message": "it \u{1b}says", "remedy": "mend it"});
+        let problem = |cause: &Cause| json!({"cause": cause, "message": "it \u{1b}says", "remedy": "fix it"});
         let report = causes.map(|causes| {
             let problems: Vec<_> = causes.iter().map(problem).collect();
             let token = json!({"symbol": "R\u{202e}C", "decimals": 9});

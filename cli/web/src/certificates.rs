@@ -23,7 +23,7 @@ pub(crate) fn page(cx: &Context) -> Page {
         Column::text(t!(cx, "Fingerprint", "指纹")),
         Column::text(t!(cx, "Lifetime used", "已用有效期")),
         Column::text(t!(cx, "Renewal from", "续期起始")),
-        Column::text(t!(cx, "Ends", "到期")),
+        Column::text(t!(cx, "Expires", "到期")),
         Column::text(t!(cx, "State", "状态")),
     ]);
     for it in shown {
@@ -52,7 +52,7 @@ pub(crate) fn page(cx: &Context) -> Page {
         @for gap in cx.status.gaps.iter().filter(|it| **it == Gap::CertificateSecrets) { (findings::gap(cx, gap)) }
         (figures(cx))
         @for list in revocations(cx) { (revoked(cx, list)) }
-        (ui::card("certificates", t!(cx, "By their end", "按到期时间排序"), list))
+        (ui::card("certificates", t!(cx, "By expiry date", "按到期时间排序"), list))
     };
     let lead = match cx.status.platform {
         Platform::Machine => {
@@ -84,7 +84,7 @@ fn figures(cx: &Context) -> Markup {
 
 /// The figure of the certificate that ends first.
 pub(crate) fn next(cx: &Context) -> Markup {
-    let label = t!(cx, "Next certificate ends", "最近到期的证书");
+    let label = t!(cx, "Next certificate expires", "最近到期的证书");
     let Some(first) = cx.status.certificates.first() else {
         return ui::figure(label, "–", "");
     };
@@ -133,7 +133,7 @@ pub(crate) fn state(cx: &Context, certificate: &Certificate) -> State {
         _ if is_revoked => (Tone::Bad, t!(cx, "Revoked", "已吊销")),
         ..=0 => (Tone::Bad, t!(cx, "Expired", "已过期")),
         _ if cx.now < certificate.not_before => (Tone::Bad, t!(cx, "Not valid yet", "尚未生效")),
-        ..SOON_SECONDS if is_due => (Tone::Warning, t!(cx, "Ends soon", "即将到期")),
+        ..SOON_SECONDS if is_due => (Tone::Warning, t!(cx, "Expires soon", "即将到期")),
         _ if is_due => (Tone::Info, t!(cx, "Renewal is due", "待续期")),
         _ => (Tone::Good, t!(cx, "Valid", "有效")),
     };

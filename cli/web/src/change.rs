@@ -231,7 +231,7 @@ impl Consequences {
         let faults = then.faults;
         let fragile = t!(
             cx,
-            "No sealer may fail afterwards: the group stands still while any one is down.",
+            "No sealer may fail afterwards: the group is stalled while any one is down.",
             "此后不容许任何共识节点故障：只要一个停机，群组就停止出块。"
         );
         let (tone, text) = match now {
@@ -258,7 +258,7 @@ impl Consequences {
                 Tone::Good,
                 t!(
                     cx,
-                    "The group goes on with {faults} of its sealers down.",
+                    "The group continues with {faults} of its sealers down.",
                     "即使 {faults} 个共识节点停机，群组仍可继续出块。"
                 ),
             ),

@@ -91,7 +91,7 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::GenesisDiffers { group } => return format!("群组 {group} 的创世文件与区块 0 不一致"),
         Symptom::CertificateExpired { subject } => return format!("{subject} 的证书已过期"),
         Symptom::CertificateNotYetValid { subject } => return format!("{subject} 的证书尚未生效"),
-        Symptom::CertificateEndsSoon { subject } => return format!("{subject} 的证书即将到期"),
+        Symptom::CertificateExpiresSoon { subject } => return format!("{subject} 的证书即将到期"),
         Symptom::NotRunning => "进程未运行",
         Symptom::RefusesClients { .. } => "不响应本机的客户端",
         Symptom::NotReady => "正在运行，但尚未同步或连接",
@@ -99,7 +99,7 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::ClockSkew => "时钟与其他节点不一致",
         Symptom::NoPeers => "没有已连接的对端",
         Symptom::RefusedByPeer => "被对端拒绝",
-        Symptom::Standstill => "交易已等待半分钟，仍未出块",
+        Symptom::ConsensusStalled => "交易已等待半分钟，仍未出块",
         Symptom::Halted => "群组已在此节点上中止",
         Symptom::GroupStopped => "群组已声明，但未在此节点上运行",
         Symptom::Joining => "节点正在加入群组",
@@ -190,7 +190,7 @@ pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
 pub(crate) fn unread_manifests(cx: &Context) -> Markup {
     let advice = t!(
         cx,
-        "This command names the fault, and applies them once it is mended:",
+        "This command names the fault, and applies them once it is fixed:",
         "以下命令会指出错误，并在错误修正后应用清单："
     );
     html! { p { (advice) } (ui::command(cx, "althing up")) }

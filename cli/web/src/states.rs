@@ -25,9 +25,9 @@ impl Render for State {
 
 pub fn verdict(cx: &Context, verdict: Verdict) -> State {
     let (tone, text) = match verdict {
-        Verdict::Well => (Tone::Good, t!(cx, "Well", "运行正常")),
+        Verdict::Healthy => (Tone::Good, t!(cx, "Healthy", "运行正常")),
         Verdict::AtRisk => (Tone::Warning, t!(cx, "One more failure stops it", "再有一个故障即停止")),
-        Verdict::StandsStill => (Tone::Bad, t!(cx, "Stands still", "已停止出块")),
+        Verdict::Stalled => (Tone::Bad, t!(cx, "Stalled", "已停止出块")),
         Verdict::Suspended => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
         Verdict::Unknown => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
     };
@@ -58,7 +58,7 @@ pub fn member(cx: &Context, member: &MemberState) -> State {
     let (tone, text) = match member.health {
         MemberHealth::InSync => (Tone::Good, t!(cx, "In sync", "已同步")),
         MemberHealth::NotReady => (Tone::Warning, t!(cx, "Not ready", "未就绪")),
-        MemberHealth::StandsStill => (Tone::Bad, t!(cx, "Stands still", "已停止出块")),
+        MemberHealth::Stalled => (Tone::Bad, t!(cx, "Stalled", "已停止出块")),
         MemberHealth::Abstains => (Tone::Warning, t!(cx, "Abstains", "暂不投票")),
         MemberHealth::Forked => (Tone::Bad, t!(cx, "Forked", "已分叉")),
         MemberHealth::Halted => (Tone::Bad, t!(cx, "Halted", "已中止")),

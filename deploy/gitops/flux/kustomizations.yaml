@@ -73,7 +73,7 @@ spec:
       kind: Group
       current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') && !status.conditions.exists(c, c.type == 'Reconciling' && c.status == 'True')
       failed: >-
-        status.conditions.exists(c, c.status == 'True' && (c.type == 'Stalled' || c.reason in ['Forked', 'Standstill']
+        status.conditions.exists(c, c.status == 'True' && (c.type == 'Stalled' || c.reason in ['Forked', 'ConsensusStalled']
         || (c.reason == 'NoQuorum' && status.conditions.exists(r, r.type == 'QuorumAtRisk' && r.status == 'True'))))
     - apiVersion: althing.dev/v1alpha1
       kind: Node

@@ -47,6 +47,6 @@ async fn the_sample_is_healthy_and_takes_a_transaction_and_a_second_group() {
 
 /// Counts the groups in the output of `althing up` that have four live sealers and can tolerate a failure.
 fn healthy_groups(summary: &str) -> usize {
-    let is_healthy = |line: &&str| line.contains("4 of 4") && line.ends_with("well");
+    let is_healthy = |line: &&str| line.contains("4 of 4") && line.ends_with("healthy");
     summary.lines().filter(is_healthy).count()
 }

@@ -25,7 +25,7 @@ async fn overview_follows_blocks_and_failures_without_a_reload() {
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
     let nodes = consortium.members().unwrap();
     let mut browser = Browser::start(&consortium).await.unwrap();
-    browser.sees(VERDICT, "Well").await.unwrap();
+    browser.sees(VERDICT, "Healthy").await.unwrap();
     browser.sees("#link", "Live").await.unwrap();
     // Typed text and the focus outlast every update below, and a reload would lose them.
     browser.fill("#search", "half a wor").await.unwrap();
@@ -37,12 +37,12 @@ async fn overview_follows_blocks_and_failures_without_a_reload() {
     browser.sees(VERDICT, "One more failure stops it").await.unwrap();
     browser.sees("#silence", "node-0").await.unwrap();
     nodes[1].kill().await.unwrap();
-    browser.sees(VERDICT, "Stands still").await.unwrap();
+    browser.sees(VERDICT, "Stalled").await.unwrap();
     browser.sees("#findings .command", "althing up --state").await.unwrap();
     browser.sees("#network .dot.bad", "node-1").await.unwrap();
 
     consortium.up().await.unwrap();
-    browser.sees(VERDICT, "Well").await.unwrap();
+    browser.sees(VERDICT, "Healthy").await.unwrap();
     let kept = "return page.evaluate(() => document.activeElement.value)";
     assert_eq!(browser.run(kept, json!([])).await.unwrap(), "half a wor");
     assert_eq!(browser.count("#silence").await.unwrap(), 0);
@@ -78,7 +78,7 @@ async fn pages_work_by_keyboard_and_without_scripts() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
     let mut browser = Browser::start(&consortium).await.unwrap();
-    browser.sees(VERDICT, "Well").await.unwrap();
+    browser.sees(VERDICT, "Healthy").await.unwrap();
     let checks = "const { byKeyboard, withoutScripts } = await load('./access.mjs');
         await byKeyboard({ context, page });
         await withoutScripts({ browser, address })";

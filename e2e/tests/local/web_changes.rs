@@ -190,7 +190,7 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
     desk.open("/approvals").await;
     desk.sees("a.button", "Approve as agency-a").await;
     desk.consortium.member(0).unwrap().kill().await.unwrap();
-    desk.sees("main", "group-1 stands still, so it cannot record a vote")
+    desk.sees("main", "group-1 is stalled, so it cannot record a vote")
         .await;
     assert_eq!(desk.browser.count("a:has-text('Approve as')").await.unwrap(), 0);
     desk.browser.finish().await.unwrap();

@@ -333,7 +333,7 @@ impl Families {
             self.abstaining.clone(),
         );
         r.register(
-            "standstill_seconds",
+            "stalled_seconds",
             "For how long executable transactions have waited without a block",
             self.standstill.clone(),
         );

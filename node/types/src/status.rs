@@ -96,7 +96,6 @@ pub struct GroupStatus {
     /// The height at which two different blocks are certified, until the fork is resolved.
     pub forked_at: Option<u64>,
     /// Whether transactions have waited half a minute for the next block.
-    #[serde(rename = "standsStill")]
     pub stalled: bool,
     /// The incarnation of the node's vote log, while the node abstains. A recovery names it to let the node vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -160,7 +159,7 @@ mod tests {
             "groups": {"1": {
                 "genesisHash": format!("0x{}", "11".repeat(32)), "settingsDigest": null, "height": 9, "blockHash": B256::ZERO,
                 "view": 2, "leader": id, "sealers": [id], "role": "sealer", "inSync": true, "notReady": null,
-                "halted": null, "live": [id], "standsStill": true, "new": []
+                "halted": null, "live": [id], "stalled": true, "new": []
             }, "2": {"role": "witness"}}
         });
         let report: NodeStatus = serde_json::from_value(answer).unwrap();

@@ -84,7 +84,7 @@ pub enum Reason {
     /// Fewer sealers are live than a quorum needs, so the group makes no blocks.
     NoQuorum,
     /// The group is stalled: it makes no blocks although enough sealers are live and transactions are pending.
-    Standstill,
+    ConsensusStalled,
     /// Two blocks are certified at one height.
     Forked,
     /// An account in the genesis has a publicly known private key, so anyone can sign for it.
@@ -195,7 +195,7 @@ impl Reason {
             Self::SealersDown => "SealersDown",
             Self::NotRunHere => "NotRunHere",
             Self::NoQuorum => "NoQuorum",
-            Self::Standstill => "Standstill",
+            Self::ConsensusStalled => "ConsensusStalled",
             Self::Forked => "Forked",
             Self::WellKnownKey => "WellKnownKey",
             Self::Joining => "Joining",

@@ -261,15 +261,15 @@ fn a_group_is_ready_when_a_quorum_of_it_is_live() {
     edge.group_report("node-0", 1).in_sync = false;
     assert_eq!(ready(&mut edge).status, ConditionStatus::True, "three of four");
     edge.group_report("node-2", 1).in_sync = false;
-    let stands_still = ready(&mut edge);
+    let stalled = ready(&mut edge);
     assert_eq!(
-        (stands_still.status, stands_still.reason),
+        (stalled.status, stalled.reason),
         (ConditionStatus::False, Reason::NoQuorum)
     );
     assert!(
-        stands_still.message.contains("InSync of node-0, node-2 (running"),
+        stalled.message.contains("InSync of node-0, node-2 (running"),
         "{}",
-        stands_still.message
+        stalled.message
     );
 }
 

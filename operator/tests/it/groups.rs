@@ -380,14 +380,14 @@ fn fork_outranks_a_missing_quorum_and_changes_no_step() {
 }
 
 #[test]
-fn group_stands_still_when_a_node_at_its_head_says_so() {
+fn group_is_stalled_when_a_node_at_its_head_says_so() {
     let (all, mut edge) = running_in_cluster();
     let reason = |edge: &mut MemoryEdge| {
         let plan = edge.plan(&all, "trade", now());
         condition(&plan, "Group/group-1", ConditionType::Ready).reason
     };
     edge.group_report("node-1", 1).stalled = true;
-    assert_eq!(reason(&mut edge), Reason::Standstill);
+    assert_eq!(reason(&mut edge), Reason::ConsensusStalled);
     edge.group_report("node-0", 1).height += 1;
     assert_eq!(reason(&mut edge), Reason::Done);
 }

@@ -63,7 +63,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 const REASONS: [Reason; 62] = [
     Reason::UpgradeStopped,
     Reason::Forked,
-    Reason::Standstill,
+    Reason::ConsensusStalled,
     Reason::Joining,
     Reason::VotedOut,
     Reason::VolumeDeleted,
@@ -163,7 +163,7 @@ fn of(reason: Reason) -> Advice {
             ("take the agency's bundle again, from the agency itself", User)
         }
         Reason::CertificateExpired => (
-            "make its issuer ready: certificates are renewed before they end",
+            "make its issuer ready: certificates are renewed before they expire",
             Operator,
         ),
         Reason::AwaitingCertificate => (
@@ -211,7 +211,7 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::VolumeDeleted => (
-            "set the reclaim policy of its volume to Retain, and go on as docs/operations/lost.md says",
+            "set the reclaim policy of its volume to Retain, and continue as docs/operations/lost.md says",
             User,
         ),
         Reason::VotedOut => (
@@ -227,15 +227,15 @@ fn of(reason: Reason) -> Advice {
             "stop the clients, call the other agencies and follow docs/operations/fork.md; until then vote no node out and delete no volume",
             User,
         ),
-        Reason::Standstill => (
-            "run kubectl althing doctor, and ask the other agencies to do so: a sealer that is connected does not vote, or the lines are too slow",
+        Reason::ConsensusStalled => (
+            "run kubectl althing doctor, and ask the other agencies to do so: a sealer that is connected does not vote, or the network links are too slow",
             Operator,
         ),
         Reason::Joining => (
             "have the committee vote the node in (docs/operations/changes.md); it then catches up",
             OtherAgencies,
         ),
-        Reason::NoFaultTolerated => ("add sealers if the group must go on while one is away", User),
+        Reason::NoFaultTolerated => ("add sealers if the group must continue while one is down", User),
         Reason::SealersDown => ("bring back the sealers that are down, or call their agencies", Operator),
         Reason::NotRunHere => (
             "if an own node is a member, give it its role in spec.agreed.members; else ask a member for the group's state",
@@ -246,7 +246,7 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::Halted => (
-            "after a full disk, raise spec.storage.size: the group goes on by itself, as it does when an awaited data key comes. Remove any other cause that is named, then kubectl rollout \
+            "after a full disk, raise spec.storage.size: the group resumes by itself, as it does when an awaited data key comes. Remove any other cause that is named, then kubectl rollout \
              restart its StatefulSet: it starts again with its data. Where the data are damaged, read docs/operations/lost.md before the volume is deleted",
             User,
         ),
@@ -255,12 +255,12 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::Moving => (
-            "wait, and keep volume, store and spec.storage.connection until the move has ended; a pending restart comes first",
+            "wait, and keep volume, database and spec.storage.connection until the move has ended; a pending restart comes first",
             Operator,
         ),
         Reason::TakingOver => ("wait: a new pod would begin the copy again", Operator),
         Reason::StoreUnavailable => (
-            "bring the database server back, give it room, or correct the address in the Secret; the node goes on by itself. Keep its pod",
+            "bring the database server back, free space on it, or correct the address in the Secret; the node resumes by itself. Keep its pod",
             User,
         ),
         Reason::StoreRefused => (
@@ -268,7 +268,7 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::Fenced => (
-            "find the other process that has this node's key and store, and end one of the two (docs/operations/alerts.md#althingstorefenced)",
+            "find the other process that has this node's key and database, and end one of the two (docs/operations/alerts.md#althingstorefenced)",
             User,
         ),
         Reason::NotDeployed => (

@@ -112,7 +112,7 @@ fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String
         .into_iter()
         .map(|(_, it)| match it.reason {
             Reason::NoFaultTolerated => {
-                "it tolerates no fault: blocks wait while one sealer is away, and its sealers are \
+                "it tolerates no fault: blocks wait while one sealer is down, and its sealers are \
             restarted only in a pause that spec.local.pauseUntil announces"
                     .to_owned()
             }
@@ -398,22 +398,22 @@ mod tests {
     #[test]
     fn no_condition_that_is_not_well_passes_in_silence() {
         let (mut snapshot, reports) = healthy();
-        let well = snapshot.manifests.nodes["node-0"].clone();
+        let healthy = snapshot.manifests.nodes["node-0"].clone();
         for kind in variants::<ConditionType>() {
-            let unwell = variants::<ConditionStatus>().filter(|truth| *truth != kind.when_healthy());
-            for (truth, reason) in unwell.flat_map(|it| variants::<Reason>().map(move |reason| (it, reason))) {
+            let unhealthy = variants::<ConditionStatus>().filter(|truth| *truth != kind.when_healthy());
+            for (truth, reason) in unhealthy.flat_map(|it| variants::<Reason>().map(move |reason| (it, reason))) {
                 // A suspension is asked for.
                 if kind == ConditionType::Suspended || reason == Reason::Suspended {
                     continue;
                 }
-                snapshot.manifests.nodes.insert(node_name(0), well.clone());
-                let unwell = condition(
+                snapshot.manifests.nodes.insert(node_name(0), healthy.clone());
+                let unhealthy = condition(
                     &format!("{kind:?}"),
                     &format!("{truth:?}"),
                     reason.as_str(),
                     "its words",
                 );
-                set_condition(&mut snapshot, 0, unwell);
+                set_condition(&mut snapshot, 0, unhealthy);
                 let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
                 // The doctor lists both.
                 let is_listed = found.verdict != Verdict::Fine || notes(&snapshot.manifests).len() == 1;
@@ -440,7 +440,7 @@ mod tests {
     fn blocking_rule_is_named_with_finding_and_remedy() {
         let (mut snapshot, reports) = healthy();
         let text = "a restart for its image or resources waits: quorum first: group group-1 needs 3 live sealers and would \
-            have 2 without node-0; bring back node-2, or set spec.local.pauseUntil on the group to let it stand still";
+            have 2 without node-0; bring back node-2, or set spec.local.pauseUntil on the group to let it stall";
         set_condition(&mut snapshot, 0, condition("Ready", "False", "DisruptionBlocked", text));
         let blocked = snapshot.manifests.nodes.get_mut("node-0").unwrap();
         blocked.status.as_mut().unwrap().blocked_by = Some(Rule::QuorumFirst.id().to_owned());

@@ -112,19 +112,19 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
             () if now > until => Finding::problem(
                 &location,
                 Symptom::CertificateExpired { subject },
-                format!("it ended at {until}, now is {}", truncate_to_seconds(now)),
+                format!("it expired at {until}, now is {}", truncate_to_seconds(now)),
                 "althing up renews what is issued on this machine; an agency certificate from elsewhere must be issued anew there",
             ),
             () if now < from => Finding::problem(
                 &location,
                 Symptom::CertificateNotYetValid { subject },
-                format!("it begins at {from}, now is {}", truncate_to_seconds(now)),
+                format!("it is valid from {from}, now is {}", truncate_to_seconds(now)),
                 "set this machine's clock, or that of the machine that issued it",
             ),
             () if until.duration_since(now) < EXPIRY_WARNING => Finding::warning(
                 &location,
-                Symptom::CertificateEndsSoon { subject },
-                format!("it ends at {until}"),
+                Symptom::CertificateExpiresSoon { subject },
+                format!("it expires at {until}"),
                 "run althing up: it renews at two thirds of the lifetime",
             ),
             () => return,

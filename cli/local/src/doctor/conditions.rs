@@ -7,17 +7,19 @@ use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus
 /// Whether the other checks measure this anew. A status on a machine is as old as the last `up`, which often ends while nodes start.
 const fn is_measured(reason: Reason) -> bool {
     use Reason::{
-        Fenced, Forked, Halted, Joining, Moving, NoFaultTolerated, NoQuorum, NotInSync, NotObserved, NotRunning,
-        Progressing, SealersDown, SealersShareStore, Standstill, StoreRefused, StoreUnavailable, TakingOver,
+        ConsensusStalled, Fenced, Forked, Halted, Joining, Moving, NoFaultTolerated, NoQuorum, NotInSync, NotObserved,
+        NotRunning, Progressing, SealersDown, SealersShareStore, StoreRefused, StoreUnavailable, TakingOver,
     };
     matches!(
         reason,
         Progressing | NotObserved | NotRunning | NotInSync | Joining | Halted
-    ) || matches!(reason, NoFaultTolerated | SealersDown | NoQuorum | Standstill | Forked)
-        || matches!(
-            reason,
-            Moving | TakingOver | StoreUnavailable | StoreRefused | Fenced | SealersShareStore
-        )
+    ) || matches!(
+        reason,
+        NoFaultTolerated | SealersDown | NoQuorum | ConsensusStalled | Forked
+    ) || matches!(
+        reason,
+        Moving | TakingOver | StoreUnavailable | StoreRefused | Fenced | SealersShareStore
+    )
 }
 
 /// `found` are the findings so far, some of which quote a condition with better advice.
@@ -35,8 +37,11 @@ pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found
                 reason: Some(condition.reason),
                 message: condition.message.clone(),
             };
-            let why = format!("the last althing up left it so ({})", condition.reason.as_str());
-            let advice = "follow the message, then althing up, which also looks whether it still holds";
+            let why = format!(
+                "the last althing up left it in this state ({})",
+                condition.reason.as_str()
+            );
+            let advice = "follow the message, then althing up, which also checks whether the problem remains";
             let finding = if is_stalled {
                 Finding::problem(&recorded.object, symptom, why, advice)
             } else {
@@ -79,7 +84,7 @@ mod tests {
     use crate::testing::variants;
 
     #[test]
-    fn every_unwell_condition_is_a_finding_or_measured_anew() {
+    fn every_unhealthy_condition_is_a_finding_or_measured_anew() {
         let status = status_of(vec![]);
         for kind in variants::<ConditionType>() {
             for (truth, reason) in

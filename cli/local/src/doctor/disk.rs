@@ -32,7 +32,7 @@ fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
         return Some(Finding::problem(
             location,
             Symptom::ReadOnly,
-            "it is mounted so",
+            "it is mounted read-only",
             "mount it writable",
         ));
     }
@@ -40,7 +40,7 @@ fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
         let (what, advice) = match error.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => (
                 Symptom::DiskFull,
-                "free space; a group that has halted on it goes on by itself",
+                "free space; a group that has halted on it resumes by itself",
             ),
             io::ErrorKind::PermissionDenied => (
                 Symptom::FolderForbidden,

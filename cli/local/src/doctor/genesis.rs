@@ -28,7 +28,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
                 Finding::warning(
                     location,
                     Symptom::GenesisDiffered,
-                    "the file is right again; the node goes on with block 0 and keeps the alarm up until its next start",
+                    "the file is right again; the node continues with block 0 and keeps the alarm up until its next start",
                     "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: declare a Group with another name and groupId",
                 )
             });

@@ -45,7 +45,7 @@ pub(super) fn unreadable(status: &NamespaceStatus) -> Option<Finding> {
         Gap::Manifests(why) => Some(why),
         _ => None,
     })?;
-    let advice = "correct the files, or name their new place with althing up -f DIR; until then, changes that wait for your vote may not be shown";
+    let advice = "correct the files, or name their new location with althing up -f DIR; until then, changes that wait for your vote may not be shown";
     let location = format!("namespace {}", status.namespace);
     Some(Finding::warning(location, Symptom::ManifestsUnreadable, why, advice))
 }

@@ -37,7 +37,7 @@ fn refuses_clients(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
         Symptom::RefusesClients { port },
         unreachable.message(),
         format!(
-            "look for a program that holds its connections ({command}) and stop it; the node's groups go on meanwhile"
+            "look for a program that holds its connections ({command}) and stop it; the node's groups continue meanwhile"
         ),
     );
     Some(finding.mended_by(command))

@@ -131,7 +131,7 @@ pub(super) async fn converge(
             .clone()
             .any(|it| it.reason == DisruptionReason::ContainerChanged);
         if has_new_program && !std::mem::replace(&mut is_upgrade, true) {
-            progress.done("the node's program has changed: nodes restart with it in turn");
+            progress.done("the node's program has changed: nodes get it in a rolling restart");
         }
         let waits_for = |wanted| {
             disruptions

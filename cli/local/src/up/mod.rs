@@ -42,10 +42,10 @@ pub(crate) struct Options {
     /// Add this offset to all ports; it cannot change after the first node is created
     #[arg(long, value_name = "N", env = "ALTHING_PORT_OFFSET", default_value_t = 0)]
     port_offset: u16,
-    /// How long to wait for the groups' first blocks and for each node's turn to restart, in seconds
+    /// How long to wait for the groups' first blocks and for each step of a rolling restart, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
-    /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if it ends there
+    /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if it crashes there
     #[arg(long, value_name = "SECONDS", env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
     canary_seconds: u32,
     /// Renew certificates even if the clock has jumped since the last run

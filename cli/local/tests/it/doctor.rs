@@ -167,7 +167,7 @@ fn an_expired_certificate_is_explained_with_its_date() {
         let words = [
             &*file,
             "has expired",
-            "it ended at 2021-01-01T00:00:00Z",
+            "it expired at 2021-01-01T00:00:00Z",
             "althing up renews",
         ];
         assert_says(&sample.doctor(), &words);

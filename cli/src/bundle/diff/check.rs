@@ -62,11 +62,11 @@ impl Refusals {
             }
         };
         if !found.is_valid_at(context.now) {
-            let dates = format!("one that holds from {} to {}", found.not_before, found.not_after);
+            let dates = format!("one that is valid from {} to {}", found.not_before, found.not_after);
             self.refuse(
                 CERTIFICATE,
                 &dates,
-                "one that holds now; take a new bundle from the agency",
+                "one that is valid now; take a new bundle from the agency",
             );
         }
         Some(found)

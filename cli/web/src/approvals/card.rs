@@ -127,7 +127,7 @@ fn given(cx: &Context, open: &Open<'_>, vote: &Vote) -> Markup {
                 (t!(cx, "block {it}", "区块 {it}", it = words::number(height)))
             }
             @if let Some(end) = time(vote.at.unix_ms.saturating_add(VOTE_MS)) {
-                span.muted { (t!(cx, "lapses on ", "失效日期 ")) (ui::date(cx, end)) }
+                span.muted { (t!(cx, "expires on ", "失效日期 ")) (ui::date(cx, end)) }
             }
         }
     }
@@ -164,7 +164,7 @@ fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
     };
     html! {
         @if found.iter().any(|(_, it)| matches!(it, VoteBlocker::NoQuorum)) {
-            (ui::callout(Tone::Bad, t!(cx, "{group} stands still, so it cannot record a vote", "{group} 已停止出块，无法记录投票"), html! {
+            (ui::callout(Tone::Bad, t!(cx, "{group} is stalled, so it cannot record a vote", "{group} 已停止出块，无法记录投票"), html! {
                 p { a href="/" { (t!(cx, "The overview says what it lacks.", "请在总览中查看原因。")) } }
             }))
         }

@@ -125,13 +125,13 @@ fn obstacle(cx: &Context, pending: &PendingChange) -> String {
     match pending.blocked_by {
         Some(BlockedReason::NotLive(node)) => t!(
             cx,
-            "It waits until {node} runs the group, has caught up and proves that it lives.",
+            "It waits until {node} runs the group, has caught up and has sent a liveness attestation.",
             "等待 {node} 运行该群组、完成同步并证明在线。",
             node = cx.status.node_label(&node)
         ),
         Some(BlockedReason::Quorum { live, needed }) => t!(
             cx,
-            "It waits for proofs of life: {live} of the {needed} that are needed are there.",
+            "It waits for liveness attestations: {live} of the {needed} that are needed are there.",
             "等待在线证明：需要 {needed} 个，已有 {live} 个。"
         ),
         Some(BlockedReason::LastSealer) => t!(
@@ -187,7 +187,7 @@ fn committees(cx: &Context) -> Markup {
 fn single(cx: &Context, id: ChangeId) -> Page {
     let Some(open) = Open::find(cx, id) else {
         let help = html! {
-            p { (t!(cx, "It has passed, lapsed or was taken back, or the committee has changed.", "它已通过、已过期、已被撤回，或委员会已变更。")) }
+            p { (t!(cx, "It has passed, expired or was taken back, or the committee has changed.", "它已通过、已过期、已被撤回，或委员会已变更。")) }
             (onwards(cx, None))
         };
         let empty = ui::empty(t!(cx, "This change is not open", "该变更不在表决中"), help);

@@ -47,7 +47,7 @@ impl<'a> Open<'a> {
         if approval.force {
             let text = t!(
                 cx,
-                "It is forced: no proofs of life are awaited, so it can stop the group.",
+                "It is forced: no liveness attestations are awaited, so it can stop the group.",
                 "这是强制变更：不等待在线证明，可能导致群组停止出块。"
             );
             consequences.say(Tone::Bad, text);
@@ -62,7 +62,7 @@ impl<'a> Open<'a> {
                 ),
                 None => t!(
                     cx,
-                    "It waits for a proof of life of {node}.",
+                    "It waits for a liveness attestation of {node}.",
                     "等待 {node} 的在线证明。"
                 ),
             };
@@ -94,7 +94,7 @@ impl<'a> Open<'a> {
         {
             return Some(VoteBlocker::NoRight);
         }
-        if self.group.verdict == Verdict::StandsStill {
+        if self.group.verdict == Verdict::Stalled {
             return Some(VoteBlocker::NoQuorum);
         }
         let chain = self.group.chain.as_ref()?;

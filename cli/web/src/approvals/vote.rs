@@ -163,7 +163,7 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
 }
 
 async fn fetch_again(cx: &Context, backend: &Backend) -> anyhow::Result<Context> {
-    let status = Arc::new(backend.client().fetch().await.context("look at the namespace")?);
+    let status = Arc::new(backend.client().fetch().await.context("read the namespace")?);
     Ok(Context { status, ..cx.clone() })
 }
 

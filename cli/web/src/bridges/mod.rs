@@ -32,7 +32,7 @@ pub(crate) fn route(cx: &Context) -> Answer {
 
 pub(crate) fn verdict(cx: &Context, verdict: BridgeVerdict) -> State {
     let (tone, text) = match verdict {
-        BridgeVerdict::Well => (Tone::Good, t!(cx, "Well", "运行正常")),
+        BridgeVerdict::Healthy => (Tone::Good, t!(cx, "Healthy", "运行正常")),
         BridgeVerdict::Impaired => (Tone::Warning, t!(cx, "An agent fails", "有代理故障")),
         BridgeVerdict::Starting => (Tone::Unknown, t!(cx, "Starting", "正在启动")),
         BridgeVerdict::Paused => (Tone::Warning, t!(cx, "Paused", "已暂停")),

@@ -9,7 +9,7 @@ use crate::context::Context;
 
 /// A bridge from chain 1 to chain 2, for 1 to 1,000 tokens of 18 decimals with a hostile symbol.
 pub(super) fn context(address: &str) -> Context {
-    with_verdict(address, BridgeVerdict::Well)
+    with_verdict(address, BridgeVerdict::Healthy)
 }
 
 fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {

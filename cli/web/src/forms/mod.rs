@@ -154,10 +154,10 @@ fn steps(cx: &Context, proposal: &Proposal) -> Markup {
         ),
         (Extent::Document(name), _) => t!(
             cx,
-            "The file holds a Secret, so this is only one document. Put it in the place of the Group {name} in ",
+            "The file holds a Secret, so this is only one document. Use it to replace the Group {name} in ",
             "该文件含有 Secret，因此这里只给出一个文档。请用它替换此文件中的群组 {name}："
         ),
-        (Extent::File, Platform::Machine) => t!(cx, "Save it in the place of ", "保存并替换原文件 "),
+        (Extent::File, Platform::Machine) => t!(cx, "Save it, replacing ", "保存并替换原文件 "),
         (Extent::File, Platform::Cluster) => t!(
             cx,
             "Save it, or commit it if the manifests are kept in Git: ",

@@ -33,7 +33,7 @@ pub(crate) fn route(cx: &Context) -> Answer {
 
 /// `3 of 4 live, 3 needed`.
 pub(crate) fn liveness(cx: &Context, group: &GroupState) -> String {
-    let is_unknown = group.height.is_none() && (group.verdict != Verdict::StandsStill || group.possible_voters > 0);
+    let is_unknown = group.height.is_none() && (group.verdict != Verdict::Stalled || group.possible_voters > 0);
     let live = if is_unknown {
         "?".to_owned()
     } else {

@@ -113,7 +113,7 @@ fn own_certificates(cx: &Context, node: &NodeState) -> Markup {
 
 fn peers(cx: &Context, node: &NodeState) -> Markup {
     let Some(peers) = &node.peers else {
-        return html! { p.muted { (t!(cx, "Only a node's own report tells that.", "只有节点自己的报告才包含此信息。")) } };
+        return html! { p.muted { (t!(cx, "Only the node itself can report this.", "只有节点自己的报告才包含此信息。")) } };
     };
     let mut peers: Vec<_> = peers.iter().collect();
     peers.sort_by_cached_key(|id| cx.status.node_label(id));

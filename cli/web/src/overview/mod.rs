@@ -51,13 +51,13 @@ fn figures(cx: &Context) -> Markup {
     let status = &cx.status;
     let with = |verdict| status.groups.iter().filter(|it| it.verdict == verdict).count();
     let all = status.groups.len();
-    let stopped = with(Verdict::StandsStill);
+    let stopped = with(Verdict::Stalled);
     let unknown = with(Verdict::Unknown);
     let (tone, headline) = match (stopped, unknown) {
-        (1, _) => (Tone::Bad, t!(cx, "1 group stands still", "1 个群组已停止出块")),
+        (1, _) => (Tone::Bad, t!(cx, "1 group is stalled", "1 个群组已停止出块")),
         (2.., _) => (
             Tone::Bad,
-            t!(cx, "{stopped} groups stand still", "{stopped} 个群组已停止出块"),
+            t!(cx, "{stopped} groups are stalled", "{stopped} 个群组已停止出块"),
         ),
         _ if all == 0 => (Tone::Neutral, t!(cx, "No group yet", "尚无群组")),
         _ if unknown == all => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),

@@ -83,7 +83,7 @@ pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>)
             },
             Some(()) = connections.next() => {}
             // Pages that say "live" must not outlast the loop.
-            ended = &mut refreshing => anyhow::bail!("the look at the namespace has ended: {ended:?}"),
+            ended = &mut refreshing => anyhow::bail!("polling the namespace has stopped: {ended:?}"),
         }
     }
 }

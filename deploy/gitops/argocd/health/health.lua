@@ -29,7 +29,7 @@ end
 
 -- Faults that a person should hear of, although the operator goes on trying.
 local faults = {
-  ContainerCrashes = true, Fenced = true, Forked = true, Halted = true, ImageCannotBePulled = true, Standstill = true, StoreRefused = true,
+  ContainerCrashes = true, Fenced = true, Forked = true, Halted = true, ImageCannotBePulled = true, ConsensusStalled = true, StoreRefused = true,
 }
 local function has_fault()
   local reason = conditions["Reconciling"].reason

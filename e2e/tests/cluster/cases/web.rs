@@ -19,7 +19,7 @@ pub(crate) async fn a_viewer_sees_the_consortium_and_votes_nothing(case: Case) -
 
     // The administrator reaches the nodes, and is offered the vote.
     let mut browser = Browser::start_with(&mut plugin.command(&["web"])).await?;
-    browser.sees("#group-1 header", "Well").await?;
+    browser.sees("#group-1 header", "Healthy").await?;
     browser.sees("#group-1", "4 of 4 live").await?;
     browser.open("/network").await?;
     browser.sees("#signers-1 .leads", "Leader").await?;
@@ -34,7 +34,7 @@ pub(crate) async fn a_viewer_sees_the_consortium_and_votes_nothing(case: Case) -
     // The role `view` reads objects and their statuses. It opens no tunnel and reads no Secret.
     let viewer = plugin.as_holder_of(token_of_a_viewer(&case).await?.trim())?;
     let mut browser = Browser::start_with(&mut viewer.command(&["web"])).await?;
-    browser.sees("#group-1 header", "Well").await?;
+    browser.sees("#group-1 header", "Healthy").await?;
     browser.sees("#no-right", "pods/portforward").await?;
     for (path, selector, text) in [
         ("/network", "#nodes tr:has-text('node-3')", "Ready"),

@@ -220,7 +220,7 @@ fn transaction_expires_together_with_higher_nonces() {
 }
 
 #[test]
-fn wait_begins_anew_when_the_group_stands_still() {
+fn wait_begins_anew_when_the_group_is_stalled() {
     let mut pool = pool_of(&[(1, 0)]);
     assert_eq!(
         (

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn group_with_a_quorum_stands_still_after_a_vain_probe() {
+    fn group_with_a_quorum_is_stalled_after_a_vain_probe() {
         assert_eq!(
             sampled(true, [(1, true); 5]),
             [(0, false), (0, true), (0, true), (30, true), (40, true)]

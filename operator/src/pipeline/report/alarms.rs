@@ -29,7 +29,7 @@ impl StatusContext<'_> {
         let mut newest = self.reports_on(group).filter(|(_, it)| it.height == height);
         newest.any(|(_, it)| it.stalled && it.takes_part()).then(|| {
             let text = format!("it is stalled: transactions wait, and no block follows block {height}, although enough sealers are live");
-            Obstacle::new(Reason::Standstill, text)
+            Obstacle::new(Reason::ConsensusStalled, text)
         })
     }
 

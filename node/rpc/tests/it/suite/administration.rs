@@ -48,7 +48,7 @@ async fn node_status_has_every_field_the_operator_reads() {
             "role",
             "sealers",
             "settingsDigest",
-            "standsStill",
+            "stalled",
             "view"
         ]
     );
