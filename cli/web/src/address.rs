@@ -1,14 +1,15 @@
-//! The address of a page, which is its whole state: a link shows a colleague the same thing.
+//! Parses and builds the URLs of the web console. A page's URL holds its entire state, so a link shows another user the
+//! same view.
 
 use std::fmt::Write;
 use std::str::FromStr;
 
-/// Fields of a query, or of a posted form, decoded and in their order.
+/// The decoded name-value pairs of a URL's query string or of a posted form, in their original order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fields(pub Vec<(String, String)>);
 
 impl Fields {
-    /// Reads `a=1&b=2`. Bytes that are no UTF-8 become replacement characters.
+    /// Parses URL-encoded fields such as `a=1&b=2`. Invalid UTF-8 becomes replacement characters.
     pub fn parse(text: &str) -> Self {
         let pairs = text.split('&').filter(|pair| !pair.is_empty()).map(|pair| {
             let pair = pair.replace('+', " ");
@@ -18,34 +19,34 @@ impl Fields {
         Self(pairs.collect())
     }
 
-    /// The first value of that name, without the white space around it. An empty one counts as missing.
+    /// Returns the trimmed value of the first field called `name`, or `None` if it is missing or empty.
     pub fn get(&self, name: &str) -> Option<&str> {
         let found = self.0.iter().find(|(it, _)| it == name);
         found.map(|(_, value)| value.trim()).filter(|value| !value.is_empty())
     }
 
-    /// Every value of that name, as of check boxes.
+    /// Returns the values of all fields called `name`, such as those that a set of check boxes submits.
     pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         let named = self.0.iter().filter(move |(it, _)| it == name);
         named.map(|(_, value)| value.as_str())
     }
 
-    /// None also if the value is no `T`.
+    /// Parses the value of the field called `name`. Returns `None` if it is missing or is not a valid `T`.
     pub fn parsed<T: FromStr>(&self, name: &str) -> Option<T> {
         self.get(name)?.parse().ok()
     }
 }
 
-/// A path and its query.
+/// The path and query string of a request's URL.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Address {
-    /// The decoded parts of the path; none for `/`.
+    /// The percent-decoded segments of the path; empty for `/`.
     pub segments: Vec<String>,
     pub query: Fields,
 }
 
 impl Address {
-    /// Reads `/groups/1/blocks?before=7`.
+    /// Parses a path with an optional query string, such as `/groups/1/blocks?before=7`.
     pub fn parse(text: &str) -> Self {
         let (path, query) = text.split_once('?').unwrap_or((text, ""));
         Self {
@@ -54,7 +55,8 @@ impl Address {
         }
     }
 
-    /// The same address with another value of one field, or without the field. It never leads to another host.
+    /// Returns this URL with the query parameter `name` set to `value`, or removed if `value` is `None`. The result is
+    /// always a path on this server, so it is safe as a redirect target.
     pub fn with(&self, name: &str, value: Option<&str>) -> String {
         let segments: Vec<String> = self.segments.iter().map(|it| encode(it)).collect();
         let kept = self.query.0.iter().filter(|(it, _)| it != name);
@@ -68,7 +70,7 @@ impl Address {
     }
 }
 
-/// Makes any text a segment of a path, or a value in a query.
+/// Percent-encodes text for use as a path segment or a query value.
 pub fn encode(text: &str) -> String {
     let mut encoded = String::new();
     for byte in text.bytes() {

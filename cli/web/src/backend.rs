@@ -1,4 +1,7 @@
-//! The pages' access to nodes. The backend below may show an administrator's credentials, so only reading methods pass.
+//! Gives pages read-only access to the nodes.
+//!
+//! The underlying connection may present an administrator's credentials, so only an allow-list of read-only JSON-RPC
+//! methods is let through.
 
 use althing_cli::backend::{AbiFile, Access};
 use althing_cli::status::{NamespaceStatus, StatusClient};
@@ -38,7 +41,7 @@ const READING: &[&str] = &[
     "getTransactionReceipt",
 ];
 
-/// Reads the chains of a namespace.
+/// The client through which pages make read-only JSON-RPC calls to a namespace's nodes.
 #[derive(Debug)]
 pub struct Backend {
     client: StatusClient,
@@ -55,7 +58,11 @@ impl Backend {
         self.client.read(status, group, request).await
     }
 
-    /// Like [`Self::read`], at a chosen node.
+    /// Sends a JSON-RPC request or batch for `group` to the given node, and returns the whole response.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a method is not on the read-only allow-list, or if the node cannot be reached.
     pub async fn read_at(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         only_reads(request)?;
         self.client
@@ -64,7 +71,12 @@ impl Backend {
             .await
     }
 
-    /// The results of a batch of methods with their parameters, in its order. One error fails all.
+    /// Sends `calls`, which are pairs of method and parameters, as one JSON-RPC batch, and returns the results in the
+    /// same order.
+    ///
+    /// # Errors
+    ///
+    /// Fails if any call fails or its result is not a `T`.
     pub async fn call_all<T: DeserializeOwned>(
         &self,
         status: &NamespaceStatus,
@@ -80,7 +92,7 @@ impl Backend {
         calls.iter().enumerate().map(result).collect()
     }
 
-    /// The files that should hold contracts' ABIs.
+    /// Loads the contract ABI files that the user has provided for this namespace, without parsing them.
     pub async fn abi_files(&self) -> anyhow::Result<Vec<AbiFile>> {
         self.client.backend().abi_files().await
     }

@@ -1,4 +1,5 @@
-//! The page Certificates: all of them by their end, a rollover of the chain certificate, and revocations.
+//! The Certificates page. It lists all certificates by expiry date, and shows revocations and any rollover of the chain
+//! (root) certificate.
 
 use althing_cli::status::{Certificate, Gap, Platform};
 use althing_crds::v1alpha1::Revocations;
@@ -11,7 +12,8 @@ use crate::states::{self, State};
 use crate::ui::{self, Column, ROWS_MAX, Table, Tone};
 use crate::{findings, t, words};
 
-/// As the alert `AlthingCertificateExpiresIn30Days`.
+/// The remaining lifetime, in seconds, below which a certificate that is due for renewal gets a warning. It matches the
+/// alert `AlthingCertificateExpiresIn30Days`.
 const SOON_SECONDS: i64 = 30 * 86_400;
 
 pub(crate) fn page(cx: &Context) -> Page {
@@ -82,7 +84,7 @@ fn figures(cx: &Context) -> Markup {
     }
 }
 
-/// The figure of the certificate that ends first.
+/// Renders the summary tile for the certificate that expires next.
 pub(crate) fn next(cx: &Context) -> Markup {
     let label = t!(cx, "Next certificate expires", "最近到期的证书");
     let Some(first) = cx.status.certificates.first() else {
@@ -167,7 +169,8 @@ fn holder(cx: &Context, certificate: &Certificate) -> Markup {
     node.map_or_else(|| ui::name(&certificate.holder), states::node_link)
 }
 
-/// A bar from its issue to its end, filled up to now, with a mark where its renewal begins.
+/// Renders a progress bar of the elapsed part of a certificate's validity period, with a tick where renewal becomes
+/// due.
 fn lifetime(cx: &Context, certificate: &Certificate) -> Markup {
     let from = certificate.not_before.as_second();
     let length = (certificate.not_after.as_second() - from).max(1);

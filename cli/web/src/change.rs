@@ -1,4 +1,5 @@
-//! A change of a group in words: its title, and its consequences for the quorum and the committee.
+//! Describes a governance change for display: its title, and its consequences for the group's quorum, committee and
+//! permissions.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use crate::context::Context;
 use crate::ui::{self, Tone};
 use crate::{states, t};
 
-/// The name of an account's agency, else the short form of the account.
+/// Returns the name of the agency that owns `account`, or the abbreviated address if there is none.
 pub(crate) fn account(cx: &Context, account: &Address) -> String {
     let known = cx.status.index.accounts.iter().find(|(_, it)| *it == account);
     known.map_or_else(|| ui::short(&account.to_string()), |(name, _)| name.to_string())
@@ -28,7 +29,8 @@ pub(crate) fn role(cx: &Context, role: Role) -> String {
     states::role(cx, role)
 }
 
-/// A clause that is true of the change whether it is asked for, passed or given up.
+/// Returns a translated title for a governance change, such as "node-3 becomes a sealer". The wording suits pending,
+/// passed and abandoned changes alike.
 pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
     let named = |it| account(cx, it);
     match request {
@@ -81,7 +83,8 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
     }
 }
 
-/// The [`title`], also of a change that is known only from a Group's status.
+/// Returns the translated title of a pending change. If the chain could not be read, the title is derived from the text
+/// in the Group's status.
 pub(crate) fn title_of(cx: &Context, approval: &Approval) -> String {
     let Approval { subject, from, to, .. } = approval;
     let index = &cx.status.index;
@@ -108,7 +111,8 @@ pub(crate) fn title_of(cx: &Context, approval: &Approval) -> String {
     }
 }
 
-/// Why the chain would not take a vote. Rare reasons are quoted in the chain's own words.
+/// Renders the reason why the chain would reject a vote. Common reasons are translated, and the others are quoted in
+/// English.
 pub(crate) fn refusal(cx: &Context, refusal: &GovernanceRefusal) -> Markup {
     let text = match refusal {
         GovernanceRefusal::NoChange => t!(cx, "The chain has this value already.", "链上已经是这个值。"),
@@ -124,10 +128,11 @@ pub(crate) fn refusal(cx: &Context, refusal: &GovernanceRefusal) -> Markup {
     html! { (text) }
 }
 
-/// The figures that a change moves, and what follows from them.
+/// The effects of a governance change for display: before-and-after numbers such as the quorum, and explanatory
+/// sentences with their severity.
 #[derive(Debug, Default)]
 pub(crate) struct Consequences {
-    /// A label, the value afterwards, and the value now if there is one.
+    /// The affected quantities, each as its label, its value after the change, and its current value if there is one.
     figures: Vec<(String, String, Option<String>)>,
     sentences: Vec<(Tone, String)>,
 }
@@ -211,7 +216,7 @@ impl Consequences {
         self.sentences.push((tone, sentence));
     }
 
-    /// Whether a vote for it needs more than a click.
+    /// Returns whether any consequence is severe, in which case the user must type a name to confirm the vote.
     pub(crate) fn is_dangerous(&self) -> bool {
         self.sentences.iter().any(|(tone, _)| *tone == Tone::Bad)
     }
@@ -220,7 +225,8 @@ impl Consequences {
         self.figures.push((label, text(then), now.map(&text)));
     }
 
-    /// `now` is `None` for a new group.
+    /// Adds the effects on the number of sealers, the quorum and the fault tolerance. `now` is the current state
+    /// (`None` for a new group), and `then` the state after the change.
     pub(crate) fn sealers(&mut self, cx: &Context, now: Option<Tolerance>, then: Tolerance) {
         let both = (now, then);
         self.figure(t!(cx, "Sealers", "共识节点"), both, |it| it.sealers.to_string());
@@ -266,7 +272,8 @@ impl Consequences {
         self.say(tone, text);
     }
 
-    /// `now` is `None` for a new group.
+    /// Adds the effects on the committee, including which agencies can decide or veto alone. `now` is the current
+    /// committee (`None` for a new group), and `then` the committee after the change.
     pub(crate) fn committee(&mut self, cx: &Context, now: Option<&Power>, then: &Power) {
         let both = (now, then);
         self.figure(t!(cx, "Seats", "席位"), both, |it| it.seats.len().to_string());
@@ -368,7 +375,7 @@ impl Consequences {
     }
 
     fn permission(&mut self, cx: &Context, added: &[Grantee], removed: &[Grantee]) {
-        // Every entry is shown: one that is left out could be the one that matters.
+        // These lists are never abridged, because the voter must see every entry that changes.
         let list = |entries: &[Grantee]| {
             let name = |entry: &Grantee| match entry {
                 Grantee::Account(it) if cx.status.index.accounts.values().any(|known| known == it) => account(cx, it),
@@ -426,14 +433,16 @@ impl Consequences {
     }
 }
 
-/// The weight that passes a change among seats of these weights.
+/// Computes a committee's total weight, and the least weight that exceeds `threshold` percent of it and so passes a
+/// change.
 pub(crate) fn majority<'a>(weights: impl Iterator<Item = &'a u32>, threshold: u32) -> Majority {
     let all: u64 = weights.copied().map(u64::from).sum();
     let needed = all * u64::from(threshold) / 100 + 1;
     Majority { needed, all }
 }
 
-/// The seats of a committee by name, with their weights.
+/// The distribution of voting power in a committee: each member's name and weight, and the weight needed to pass a
+/// change.
 #[derive(Debug)]
 pub(crate) struct Power {
     pub(crate) seats: Vec<(String, u32)>,

@@ -1,4 +1,4 @@
-//! The values that every page is a function of.
+//! The input from which every page is rendered.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use crate::address::Address;
 use crate::recent::Recent;
 use crate::words::Language;
 
-/// One request, and the namespace at its time.
+/// The input for rendering a page: the request's URL and language, and the namespace's status at the time of the
+/// request.
 #[derive(Clone, Debug)]
 pub struct Context {
     pub status: Arc<NamespaceStatus>,
@@ -22,7 +23,8 @@ pub struct Context {
     pub language: Language,
     pub now: Timestamp,
     pub zone: TimeZone,
-    /// The options that chose the state directory or the cluster, each followed by its value.
+    /// The command-line options, with their values, that selected the state directory or the cluster. Commands shown on
+    /// pages repeat them.
     pub selectors: Vec<String>,
 }
 
@@ -40,22 +42,22 @@ impl Context {
         }
     }
 
-    /// For [`t!`](crate::t).
+    /// Returns the language of the request, which [`t!`](crate::t) uses to select a translation.
     pub const fn language(&self) -> Language {
         self.language
     }
 
-    /// The segments of the path, to match on.
+    /// Returns the segments of the request's path, in a form that routes can match on.
     pub fn path(&self) -> Vec<&str> {
         self.address.segments.iter().map(String::as_str).collect()
     }
 
-    /// The group with the number that a segment or a field gives.
+    /// Looks up a group by its id, given as text from the URL. Returns `None` if the id is invalid or unknown.
     pub fn group(&self, number: &str) -> Option<&GroupState> {
         self.status.group(number.parse::<u32>().ok()?.try_into().ok()?)
     }
 
-    /// A time in the zone of this machine, in the notation of `strftime`.
+    /// Formats a time in this machine's time zone, with a `strftime` format string.
     pub fn local(&self, at: Timestamp, format: &str) -> String {
         at.to_zoned(self.zone.clone()).strftime(format).to_string()
     }

@@ -18,7 +18,8 @@ pub(crate) const fn tone(finding: &Finding) -> Tone {
     }
 }
 
-/// Findings that differ only in their place, such as six stopped nodes, make one item.
+/// Renders a list of `doctor` findings. Findings that differ only in their location, such as six stopped nodes, are
+/// merged into one item.
 pub(crate) fn list(cx: &Context, findings: &[&Finding]) -> Markup {
     let mut items: Vec<(&Finding, Vec<&str>)> = vec![];
     for finding in findings {
@@ -44,7 +45,7 @@ pub(crate) fn list(cx: &Context, findings: &[&Finding]) -> Markup {
 fn item(cx: &Context, finding: &Finding, locations: &[&str]) -> Markup {
     let details = html! {
         @if cx.language != Language::English { p.strong lang="en" { (finding.what) } }
-        // The parser's words may quote a Secret.
+        // The manifest parser's error is not shown, because it may quote a Secret.
         @if finding.symptom != Symptom::ManifestsUnreadable { p.muted.lines lang="en" { (finding.why) } }
         p.lines lang="en" { (finding.advice) }
     };
@@ -76,7 +77,7 @@ pub(crate) fn headline(language: Language, symptom: &Symptom) -> String {
     }
 }
 
-/// [`Symptom`] prints itself in English.
+/// Returns the Chinese headline for a symptom. The English one comes from the `Display` implementation of [`Symptom`].
 fn in_chinese(symptom: &Symptom) -> String {
     let fixed = match symptom {
         Symptom::PortTaken { port } => return format!("端口 {port} 已被占用"),
@@ -174,7 +175,8 @@ fn in_chinese(symptom: &Symptom) -> String {
     fixed.to_owned()
 }
 
-/// Without the manifests, a declared change is not known until somebody has voted for it.
+/// Returns a warning that the list of pending changes may be incomplete, if the manifests cannot be read. A declared
+/// change is then unknown until somebody votes for it.
 pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
     cx.status.gaps.iter().find(|it| matches!(it, Gap::Manifests(_)))?;
     let text = t!(
@@ -186,7 +188,8 @@ pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
     Some(ui::callout(Tone::Warning, t!(cx, "Not known", "无法确定"), body))
 }
 
-/// Stands for the parser's words, which may quote a Secret.
+/// Renders the advice to run `althing up` to see why the manifests cannot be read. It replaces the parser's error,
+/// which may quote a Secret.
 pub(crate) fn unread_manifests(cx: &Context) -> Markup {
     let advice = t!(
         cx,
@@ -196,7 +199,8 @@ pub(crate) fn unread_manifests(cx: &Context) -> Markup {
     html! { p { (advice) } (ui::command(cx, "althing up")) }
 }
 
-/// A missing right with who gives it, or a read that has failed.
+/// Renders a notice about a part of the status that could not be read. If a Kubernetes permission is missing, the
+/// notice names it.
 pub(crate) fn gap(cx: &Context, gap: &Gap) -> Markup {
     let (title, right) = match gap {
         Gap::PortForward => (

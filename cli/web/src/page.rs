@@ -1,9 +1,9 @@
-//! The answers of routes. `layout` puts a [`Page`] into the frame that all pages share.
+//! The values that route handlers return. `layout` wraps a [`Page`] in the HTML frame that all pages share.
 
 use axum::http::StatusCode;
 use maud::{Markup, html};
 
-/// The link of the top bar that a page belongs to.
+/// The entry of the navigation bar that is highlighted for a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Section {
     Overview,
@@ -13,34 +13,35 @@ pub enum Section {
     Bridges,
     Certificates,
     History,
-    /// The forms that write manifests.
+    /// The section of the forms that generate manifests.
     Make,
-    /// No link is marked.
+    /// The page belongs to no section, so no navigation entry is highlighted.
     Other,
 }
 
-/// A page without its frame.
+/// The content of a page, without the navigation and other parts that all pages share.
 #[derive(Clone, Debug)]
 pub struct Page {
     pub section: Section,
-    /// Its only `h1`, and the title of its tab.
+    /// The page's title, used as its only `h1` heading and in the browser tab.
     pub title: String,
-    /// Links to the pages above it, each with its address.
+    /// The breadcrumb links to the parent pages, as pairs of label and URL.
     pub trail: Vec<(String, String)>,
-    /// A line under the title.
+    /// An introductory line shown below the title.
     pub lead: Markup,
-    /// Beside the title: [`crate::ui::tabs`], or buttons.
+    /// The controls shown next to the title, such as [`crate::ui::tabs`] or buttons.
     pub actions: Markup,
-    /// The result of a posted form. Live updates leave it alone.
+    /// A message that reports the result of a posted form. Live updates do not replace it.
     pub notice: Markup,
     pub body: Markup,
     pub status: StatusCode,
-    /// Whether the browser asks for it again when the consortium changes.
+    /// Whether the browser fetches the page again whenever the namespace's status changes.
     pub is_live: bool,
 }
 
 impl Page {
-    /// A live page. The children of `body` are set one below the other.
+    /// Creates a page with status 200 and live updates enabled. The top-level elements of `body` are stacked
+    /// vertically.
     pub fn new(section: Section, title: impl Into<String>, body: Markup) -> Self {
         Self {
             section,
@@ -55,47 +56,51 @@ impl Page {
         }
     }
 
-    /// Adds a link to [`Self::trail`].
+    /// Appends a breadcrumb link to a parent page.
     pub fn under(mut self, label: impl Into<String>, href: impl Into<String>) -> Self {
         self.trail.push((label.into(), href.into()));
         self
     }
 
+    /// Sets the introductory line below the title.
     pub fn lead(self, lead: impl maud::Render) -> Self {
         let lead = lead.render();
         Self { lead, ..self }
     }
 
+    /// Sets the tabs or buttons shown next to the title.
     pub fn actions(self, actions: Markup) -> Self {
         Self { actions, ..self }
     }
 
+    /// Sets the message that reports the result of a posted form.
     pub fn notice(self, notice: Markup) -> Self {
         Self { notice, ..self }
     }
 
+    /// Sets the HTTP status code of the response.
     pub fn status(self, status: StatusCode) -> Self {
         Self { status, ..self }
     }
 
-    /// For a page that cannot change, or is costly to make.
+    /// Disables live updates, for a page that cannot or must not change, or that is expensive to render.
     pub fn still(self) -> Self {
         Self { is_live: false, ..self }
     }
 }
 
-/// The answer to a request. A route that fails with an error is shown as a page that says so.
+/// A route handler's response to a request. If a handler returns an error instead, the server renders an error page.
 #[derive(Clone, Debug)]
 pub enum Answer {
     Page(Box<Page>),
-    /// To a path of this server.
+    /// Redirects the browser to the given path on this server.
     Redirect(String),
-    /// A text file to save.
+    /// Sends a text file for the browser to save.
     Download {
         name: String,
         text: String,
     },
-    /// No page has this address.
+    /// Responds with the 404 page, because no page has the requested URL.
     NotFound,
 }
 

@@ -11,43 +11,48 @@ use serde_json::{Value, json};
 
 use crate::backend::Backend;
 
-/// Blocks that are kept. Each costs two calls, and every node accepts a batch of 100.
+/// The number of recent blocks kept for each group. Fetching a block takes two JSON-RPC calls, so this many fit into
+/// the batch of 100 that every node accepts.
 pub const BLOCKS: usize = 48;
-/// Seconds whose transactions are kept.
+/// The length in seconds of the history of transaction counts.
 pub const SECONDS: i64 = 120;
-/// Transactions of skipped blocks count at the end of the gap. After a longer gap than this, that would draw a false peak.
+/// The longest gap, in seconds, of unfetched blocks whose transactions are still counted. They are all attributed to
+/// the end of the gap, so a longer gap would draw a false peak; it resets the history instead.
 const GAP_SECONDS_MAX: i64 = 5;
 
-/// One block, and the sealers' parts in it.
+/// A summary of one block: its time, its number of transactions, and which sealers proposed and signed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Seal {
     pub number: u64,
     pub at: Timestamp,
     pub transactions: u64,
-    /// The sealer that proposed it.
+    /// The sealer that proposed the block.
     pub leader: Option<NodeId>,
-    /// Each sealer of its height, and whether its signature is in the certificate.
+    /// For each sealer at the block's height, whether its signature is in the block's commit certificate.
     pub signed: BTreeMap<NodeId, bool>,
 }
 
+/// A group's most recent blocks and its transaction counts by second, as shown in the charts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recent {
-    /// Consecutive, the oldest first, without block 0.
+    /// The most recent consecutive blocks, oldest first. Block 0 is never included.
     pub blocks: VecDeque<Seal>,
-    /// The transactions of the whole ledger.
+    /// The total number of transactions in the ledger.
     pub total: u64,
-    /// Transactions by the Unix second of their blocks.
+    /// The number of transactions in each second, keyed by their block's Unix time in seconds.
     by_second: BTreeMap<i64, u64>,
-    /// Earlier seconds were not seen.
+    /// The Unix time, in seconds, from which the transaction counts are known.
     known_from: i64,
 }
 
 impl Recent {
+    /// Returns the number of the newest tracked block, or 0 if there is none.
     pub fn height(&self) -> u64 {
         self.blocks.back().map_or(0, |block| block.number)
     }
 
-    /// The mean of transactions a second over `seconds` from a Unix second; `None` if they were not seen.
+    /// Returns the mean number of transactions per second in the `seconds` that start at Unix time `from`. Returns
+    /// `None` if that period ended before tracking began.
     pub fn rate(&self, from: i64, seconds: i64) -> Option<f64> {
         let sum = self
             .by_second
@@ -56,7 +61,7 @@ impl Recent {
         (from + seconds > self.known_from).then(|| sum.fold(0.0, |a, b| a + b) / seconds as f64)
     }
 
-    /// The milliseconds from each block to the next.
+    /// Returns the time in milliseconds between each pair of consecutive blocks, oldest first.
     pub fn intervals(&self) -> Vec<i64> {
         let pairs = self.blocks.iter().zip(self.blocks.iter().skip(1));
         pairs
@@ -64,7 +69,8 @@ impl Recent {
             .collect()
     }
 
-    /// Adds the newest blocks of a ledger that now has `total` transactions.
+    /// Appends newly fetched blocks and drops data that is too old. `total` is the ledger's current number of
+    /// transactions.
     pub fn extend(&mut self, blocks: Vec<Seal>, total: u64) {
         let Some(first) = blocks.first() else { return };
         let second = first.at.as_second();
@@ -96,7 +102,7 @@ impl Recent {
         *count = count.saturating_add(transactions);
     }
 
-    /// Reads the blocks that are new.
+    /// Fetches and records the blocks that `group` has added since the last call, up to the newest `BLOCKS`.
     pub(crate) async fn follow(
         &mut self,
         backend: &Backend,
@@ -108,7 +114,8 @@ impl Recent {
         let totals = totals.first().context("no totals")?;
         let height = quantity(&totals["blockNumber"])?;
         let oldest = height.saturating_sub(BLOCKS as u64 - 1).max(1);
-        // A member may be a few blocks behind the one asked last. A ledger far behind is another one, made anew.
+        // This node may be a few blocks behind the previous one. If it is far behind, assume that the group was
+        // recreated.
         let is_other = height.saturating_add(BLOCKS as u64) < self.height();
         let numbers = if is_other {
             oldest

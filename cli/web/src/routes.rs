@@ -1,4 +1,5 @@
-//! The pages by their addresses. A route loads values, and hands them to a pure function that makes the page.
+//! Maps URL paths to their handlers. A handler loads the data that it needs and passes it to a pure function that
+//! renders the page.
 
 use crate::address::Fields;
 use crate::backend::Backend;
@@ -6,7 +7,8 @@ use crate::context::Context;
 use crate::page::Answer;
 use crate::{approvals, bridges, certificates, forms, history, network, overview};
 
-/// Reads. A browser asks again for a live page whenever the consortium changes.
+/// Dispatches a GET request by its path. The browser repeats the request for a live page whenever the namespace's
+/// status changes.
 pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explorer::Memory) -> anyhow::Result<Answer> {
     Ok(match cx.path()[..] {
         [] => overview::page(cx).into(),
@@ -22,7 +24,8 @@ pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explore
     })
 }
 
-/// Changes. Only a request with the key in its header gets here.
+/// Dispatches a POST request, which casts or withdraws a vote. The server has already verified the access key in the
+/// request's header.
 pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyhow::Result<Answer> {
     approvals::post(cx, backend, form).await
 }

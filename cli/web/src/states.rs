@@ -1,4 +1,4 @@
-//! The states of groups and nodes in words and tones, and the links to their pages.
+//! Renders the health and roles of groups and nodes as translated labels, and builds the links to their pages.
 
 use althing_cli::status::{
     ChainRole, GroupState, MemberHealth, MemberState, NodeHealth, NodeState, Unreachable, Verdict,
@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::t;
 use crate::ui::{self, Tone};
 
-/// A state. It renders as a badge.
+/// A status label with its severity, which renders as a coloured badge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct State {
     pub tone: Tone,
@@ -23,6 +23,7 @@ impl Render for State {
     }
 }
 
+/// Returns the status badge for a group's overall health.
 pub fn verdict(cx: &Context, verdict: Verdict) -> State {
     let (tone, text) = match verdict {
         Verdict::Healthy => (Tone::Good, t!(cx, "Healthy", "运行正常")),
@@ -34,6 +35,7 @@ pub fn verdict(cx: &Context, verdict: Verdict) -> State {
     State { tone, text }
 }
 
+/// Returns the status badge for a node's health.
 pub fn node(cx: &Context, node: &NodeState) -> State {
     let (tone, text) = match node.state {
         _ if matches!(node.unreachable, Some(Unreachable::NoAnswer(_))) => (Tone::Bad, t!(cx, "No answer", "无响应")),
@@ -48,12 +50,13 @@ pub fn node(cx: &Context, node: &NodeState) -> State {
     State { tone, text }
 }
 
-/// After `althing down`, a node of this machine has no process and so is not among the own ones.
+/// Returns whether a node is run outside this namespace. `is_own` alone is not enough, because it is also `false` for a
+/// local node that `althing down` has stopped.
 pub fn is_external(node: &NodeState) -> bool {
     !node.is_own && node.state != NodeHealth::Stopped
 }
 
-/// The state of one group on one node.
+/// Returns the status badge for the health of one group on one node.
 pub fn member(cx: &Context, member: &MemberState) -> State {
     let (tone, text) = match member.health {
         MemberHealth::InSync => (Tone::Good, t!(cx, "In sync", "已同步")),
@@ -69,6 +72,7 @@ pub fn member(cx: &Context, member: &MemberState) -> State {
     State { tone, text }
 }
 
+/// Returns the translated name of a node's role in a group.
 pub fn role(cx: &Context, role: ChainRole) -> String {
     match role {
         ChainRole::Sealer => t!(cx, "Sealer", "共识节点"),
@@ -80,21 +84,23 @@ pub fn role(cx: &Context, role: ChainRole) -> String {
     }
 }
 
-/// A group's name, else its number.
+/// Returns a group's name, or a label such as `group 2` if it has none.
 pub fn group_name(cx: &Context, group: &GroupState) -> String {
     let number = || t!(cx, "group {id}", "群组 {id}", id = group.id);
     group.name.as_ref().map_or_else(number, ToString::to_string)
 }
 
+/// Renders a link to a group's page.
 pub fn group_link(cx: &Context, group: &GroupState) -> Markup {
     html! { a href={ "/network/groups/" (group.id) } { (ui::name(group_name(cx, group))) } }
 }
 
+/// Renders a link to a node's page.
 pub fn node_link(node: &NodeState) -> Markup {
     html! { a href={ "/network/nodes/" (node.name) } { (ui::name(node.name.as_str())) } }
 }
 
-/// A link to the node with this nodeID, or the nodeID if no manifest names it.
+/// Renders a link to the node with this nodeID, or the abbreviated nodeID if no manifest declares the node.
 pub fn node_by_id(cx: &Context, id: &NodeId) -> Markup {
     let unnamed = || ui::hash(cx, &id.to_string(), None, None);
     cx.status.node_by_id(id).map_or_else(unnamed, node_link)

@@ -1,16 +1,17 @@
-//! The languages of the pages. Each sentence stands in both of them at the place where it is used.
+//! Localisation of the pages into English and Chinese. There are no translation files: the `t!` macro takes both
+//! versions of a message where it is used.
 
-/// A language of the pages.
+/// A language in which pages can be displayed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Language {
     #[default]
     English,
-    /// In simplified characters.
+    /// Chinese, written in simplified characters.
     Chinese,
 }
 
 impl Language {
-    /// As in the attribute `lang`.
+    /// Returns the language tag for the HTML `lang` attribute.
     pub const fn tag(self) -> &'static str {
         match self {
             Self::English => "en",
@@ -18,7 +19,8 @@ impl Language {
         }
     }
 
-    /// The first known language of a list such as `Accept-Language`.
+    /// Returns the first supported language in a comma-separated list of language tags, such as an `Accept-Language`
+    /// header.
     pub fn first_of(list: &str) -> Option<Self> {
         list.split(',')
             .find_map(|tag| match tag.trim().split(['-', ';']).next()? {
@@ -28,12 +30,12 @@ impl Language {
             })
     }
 
-    /// Lets [`t!`](crate::t) take a language in the place of a context.
+    /// Returns `self`, so that [`t!`](crate::t) accepts a `Language` as well as a context.
     pub const fn language(self) -> Self {
         self
     }
 
-    /// `a, b and c`.
+    /// Joins items into a list in this language, such as `a, b and c`.
     pub fn list(self, items: &[impl AsRef<str>]) -> String {
         let items: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
         match (self, items.split_last()) {
@@ -43,10 +45,10 @@ impl Language {
     }
 }
 
-/// A sentence in English and in Chinese, as a `String` in the language of a context.
+/// Formats a message in English or Chinese, according to the language of the first argument, and returns a `String`.
 ///
-/// Both are format strings: `t!(cx, "{live} of {all} live", "{all} 个中 {live} 个在线", all = sealers.len())`.
-/// A sentence that lacks a language, or leaves out a named argument in one, does not compile.
+/// Both versions are format strings: `t!(cx, "{live} of {all} live", "{all} 个中 {live} 个在线", all = sealers.len())`. A
+/// message that lacks a language, or omits a named argument in one of them, does not compile.
 #[macro_export]
 macro_rules! t {
     ($cx:expr, $english:literal, $chinese:literal $(, $name:ident = $value:expr)* $(,)?) => {
@@ -57,7 +59,7 @@ macro_rules! t {
     };
 }
 
-/// `1,204`.
+/// Formats a non-negative integer with thousands separators, such as `1,204`.
 pub fn number(value: impl ToString) -> String {
     let digits = value.to_string();
     let mut text = String::new();
@@ -70,7 +72,8 @@ pub fn number(value: impl ToString) -> String {
     text
 }
 
-/// `1 node` or `3 nodes`. The Chinese noun comes with its measure word: `个节点`.
+/// Formats a number with its noun, such as `1 node` or `3 nodes`. The array holds the English singular, the English
+/// plural, and the Chinese noun with its measure word, such as `个节点`.
 pub fn count(language: Language, value: impl ToString, [one, many, chinese]: [&str; 3]) -> String {
     let value = number(value);
     let noun = match language {
@@ -81,7 +84,7 @@ pub fn count(language: Language, value: impl ToString, [one, many, chinese]: [&s
     format!("{value} {noun}")
 }
 
-/// A length of time in its largest whole unit, such as `28 days`.
+/// Formats a number of seconds in a single suitable unit, such as `28 days`.
 pub fn duration(language: Language, seconds: u64) -> String {
     const DAY: u64 = 86_400;
     let (unit, nouns) = match seconds {
@@ -89,7 +92,7 @@ pub fn duration(language: Language, seconds: u64) -> String {
         120..7_200 => (60, ["minute", "minutes", "分钟"]),
         _ if seconds < 2 * DAY => (3_600, ["hour", "hours", "小时"]),
         _ if seconds < 730 * DAY => (DAY, ["day", "days", "天"]),
-        // A new certificate of five years has not four left.
+        // Round to the nearest year, so that a new five-year certificate is not shown with four years left.
         _ => return count(language, (seconds + 182 * DAY) / (365 * DAY), ["year", "years", "年"]),
     };
     count(language, seconds / unit, nouns)

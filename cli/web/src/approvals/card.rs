@@ -1,4 +1,4 @@
-//! The panels that describe an open change.
+//! Renders the cards that describe a pending governance change: its consequences, the votes so far and its identifiers.
 
 use althing_cli::status::Gap;
 use althing_governance::{VOTE_MS, Vote};
@@ -82,7 +82,7 @@ fn seats(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Table {
     let account_of = |offer: &Offer<'_>| cx.status.index.accounts.get(offer.agency).copied();
     let offer_of = |account: Address| open.offers().find(|it| account_of(it) == Some(account));
     let mut seats = state.seats().clone();
-    // Without a committee, every own agency may decide.
+    // In a group without a committee any agency may decide, so each local agency gets a row.
     for account in open.offers().filter_map(|it| account_of(&it)) {
         seats.entry(account).or_insert(1);
     }
@@ -189,7 +189,8 @@ fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
     }
 }
 
-/// The facts by which agencies make sure that they speak of the same change.
+/// Renders the "Details" card with a change's id, number, subject and values, by which agencies confirm that they mean
+/// the same change.
 pub(super) fn identity(cx: &Context, open: &Open<'_>) -> Markup {
     let approval = open.approval;
     let group = html! { a href={ "/network/groups/" (open.group.id) } { (ui::name(approval.group.as_str())) } };
@@ -206,7 +207,8 @@ pub(super) fn identity(cx: &Context, open: &Open<'_>) -> Markup {
             .iter()
             .map(|it| (t!(cx, "Number", "序号"), html! { (it.number) })),
     );
-    // An account or a nodeID without a name is short in the title, and a stranger can make one that looks alike.
+    // Show the subject in full: the title abbreviates an unnamed account or nodeID, and an attacker could generate one
+    // with the same abbreviation.
     rows.push((t!(cx, "Subject", "对象"), html! { code { (approval.subject) } }));
     if !approval.from.is_empty() {
         rows.push((t!(cx, "On the chain", "链上当前值"), html! { code { (approval.from) } }));

@@ -1,8 +1,10 @@
-//! The changes that are open to a vote, and the votes that people cast by a click.
+//! The Approvals pages, which list the pending governance changes and let the user vote on them.
 //!
 //! ```text
-//! /approvals ─▶ /approvals/ID?as=AGENCY&do=approve ─▶ POST ─▶ a new look ─▶ the same as shown? ─▶ sign ─▶ receipt
+//! list ─▶ confirmation form (?as=AGENCY&do=approve) ─▶ POST ─▶ check against a fresh status ─▶ sign ─▶ receipt
 //! ```
+//!
+//! `offer` determines which votes the user can cast, `card` renders a change, and `vote` confirms and submits a vote.
 
 mod card;
 mod offer;
@@ -22,7 +24,8 @@ use crate::ui::{self, Tone};
 use crate::{findings, t};
 use offer::Open;
 
-/// Changes on one page. Each has a row for every seat.
+/// The maximum number of changes on one page of the list. It is low because each change has a row for every committee
+/// member.
 const CARDS_MAX: usize = 12;
 
 pub(crate) fn route(cx: &Context) -> Answer {
@@ -99,7 +102,8 @@ fn nothing(cx: &Context) -> Markup {
     ui::card("open", t!(cx, "Open changes", "未决变更"), empty)
 }
 
-/// The changes of roles that have their votes, and wait for their next step.
+/// Renders the card of membership changes that have passed their vote but are not fully applied yet, with what each is
+/// waiting for.
 fn under_way(cx: &Context) -> Markup {
     let pending = |group: &GroupState| group.chain.as_ref().map(|it| it.governance.pending(it.now));
     let groups = cx.status.groups.iter();
@@ -183,7 +187,8 @@ fn committees(cx: &Context) -> Markup {
     ui::card("committees", t!(cx, "Committees", "委员会"), list)
 }
 
-/// One change, with the question of [`vote::confirmation`] if the address asks for a vote that is possible.
+/// Renders the page of one pending change. If the URL requests a vote that the user can cast, the page includes the
+/// confirmation form.
 fn single(cx: &Context, id: ChangeId) -> Page {
     let Some(open) = Open::find(cx, id) else {
         let help = html! {
@@ -207,7 +212,7 @@ fn single(cx: &Context, id: ChangeId) -> Page {
         t!(cx, "A change of {group}", "{group} 的变更", group = open.approval.group),
         body,
     );
-    // The question must not change under the hand of somebody who has read it.
+    // Disable live updates, so that the confirmation form cannot change after the user has read it.
     if offer.is_some() { page.still() } else { page }
 }
 

@@ -1,4 +1,5 @@
-//! The votes that this user can cast on a change, or the reason why there is none. Pure.
+//! Determines which votes the user can cast or withdraw on a pending change, and what prevents the others. This module
+//! performs no I/O.
 
 use althing_cli::status::{Approval, GroupState, Verdict};
 use althing_governance::{ChangeId, ChangeRequest, GovernanceRefusal};
@@ -10,7 +11,7 @@ use crate::context::Context;
 use crate::t;
 use crate::ui::Tone;
 
-/// An open change in its group.
+/// A governance change that is open for voting, with its group and the title and consequences to display.
 pub(super) struct Open<'a> {
     pub(super) approval: &'a Approval,
     pub(super) group: &'a GroupState,
@@ -18,14 +19,15 @@ pub(super) struct Open<'a> {
     pub(super) consequences: Consequences,
 }
 
-/// A button.
+/// An action offered to the user on a pending change: casting or withdrawing one agency's vote.
 #[derive(Clone, Copy)]
 pub(super) struct Offer<'a> {
     pub(super) agency: &'a AgencyName,
     pub(super) is_withdrawal: bool,
 }
 
-/// Why an own agency with a seat has no button.
+/// The reason why a local agency cannot vote although it is on the committee: the user may not read its key, the group
+/// is stalled, or the chain would reject the vote.
 pub(super) enum VoteBlocker {
     NoRight,
     NoQuorum,
@@ -77,7 +79,8 @@ impl<'a> Open<'a> {
         })
     }
 
-    /// One for each own agency with a seat.
+    /// Returns the available action for each local agency on the committee: voting, or withdrawing a vote that it has
+    /// cast.
     pub(super) fn offers(&self) -> impl Iterator<Item = Offer<'a>> {
         let of = |agencies: &'a [AgencyName], is_withdrawal| {
             agencies.iter().map(move |agency| Offer { agency, is_withdrawal })
@@ -107,7 +110,8 @@ impl<'a> Open<'a> {
         trial.err().map(VoteBlocker::Refused)
     }
 
-    /// The offer that the fields `as` and `do` of the address name, if nothing hinders it.
+    /// Returns the vote or withdrawal that the URL's `as` and `do` parameters request, or `None` if it is not currently
+    /// possible.
     pub(super) fn offer_asked_for(&self, cx: &Context) -> Option<Offer<'a>> {
         let agency = cx.address.query.get("as")?;
         let verb = cx.address.query.get("do")?;
@@ -117,7 +121,8 @@ impl<'a> Open<'a> {
         self.blocker(cx, &offer).is_none().then_some(offer)
     }
 
-    /// The name that a person types to approve a dangerous change.
+    /// Returns the name that the user must type to confirm a dangerous change, or `None` if no typed confirmation is
+    /// needed.
     pub(super) fn name_to_type(&self, cx: &Context, offer: &Offer<'_>) -> Option<String> {
         let name = match &self.approval.ballot.as_ref()?.request {
             ChangeRequest::Role(node, _) => cx.status.node_by_id(node).map(|it| it.name.to_string()),
@@ -131,8 +136,11 @@ impl<'a> Open<'a> {
         is_needed.then(|| name.unwrap_or_else(|| self.approval.group.to_string()))
     }
 
-    /// The state that a question rests on beyond the change's id, which covers subject, values, number and committee: the numbers of
-    /// sealers before and after, and the block of the agency's own vote. Votes of others are left out, so that people can vote at once.
+    /// Returns a token for the state that the confirmation form shows, so that an outdated form can be rejected.
+    ///
+    /// The token holds the number of sealers before and after the change, and the block of the agency's own vote. The
+    /// change's id already covers its subject, values, number and committee. Other agencies' votes are excluded, so
+    /// that several people can vote at the same time.
     pub(super) fn footing(&self, cx: &Context, offer: &Offer<'_>) -> String {
         let voted_in = || {
             let subject = self.approval.ballot.as_ref()?.request.subject();
@@ -160,7 +168,7 @@ impl<'a> Open<'a> {
         format!("/approvals/{}", self.approval.id)
     }
 
-    /// The same vote at the command line.
+    /// Returns the command line that casts or withdraws the same vote as `offer`.
     pub(super) fn command(&self, cx: &Context, offer: &Offer<'_>) -> String {
         let program = cx.status.platform.program();
         let id = short(&self.approval.id);
@@ -173,7 +181,7 @@ impl<'a> Open<'a> {
 }
 
 impl Offer<'_> {
-    /// The value of the field `do`.
+    /// Returns the value of the URL parameter `do` for this action: `approve` or `withdraw`.
     pub(super) const fn verb(&self) -> &'static str {
         if self.is_withdrawal { "withdraw" } else { "approve" }
     }

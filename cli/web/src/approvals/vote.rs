@@ -1,4 +1,4 @@
-//! The question before a vote, the vote, and its result.
+//! Handles a vote from the browser: renders the confirmation form, signs and submits the vote, and shows the result.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ use crate::page::{Answer, Page};
 use crate::ui::{self, Tone};
 use crate::{t, words};
 
-/// How long a vote may take to be in a block.
+/// How long to wait for a vote's transaction to be included in a block.
 const TIMEOUT: Duration = Duration::from_secs(25);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -93,7 +93,8 @@ pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> 
     ui::card("confirm", title, body)
 }
 
-/// Whether the operator, or `althing up`, casts this vote without a person.
+/// Returns whether the operator or `althing up` casts this vote automatically, because the manifests declare the
+/// change.
 fn is_voted_by_manifest(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> bool {
     let agency = cx
         .status
@@ -111,7 +112,8 @@ fn is_voted_by_manifest(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> boo
         && entry.is_some_and(|it| !it.needs_manual_approval())
 }
 
-/// Casts or withdraws the vote that the address names, if the chain is still as the form's page showed it.
+/// Handles a posted confirmation form by casting or withdrawing the vote that the URL names. Sends nothing and responds
+/// with 409 if the form is outdated or the typed confirmation is wrong.
 pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyhow::Result<Answer> {
     let ["approvals", id] = cx.path()[..] else {
         return Ok(Answer::NotFound);
@@ -167,13 +169,15 @@ async fn fetch_again(cx: &Context, backend: &Backend) -> anyhow::Result<Context>
     Ok(Context { status, ..cx.clone() })
 }
 
-/// The block of a transaction, and its governance events. A call that the chain refuses has none.
+/// The height of the block that included a vote, and the governance events that the vote emitted. A rejected vote has
+/// no events.
 struct Receipt {
     height: u64,
     records: Vec<Record>,
 }
 
-/// Waits without an end. The vote is sent, so a node that fails to answer is no reason to report a failure.
+/// Polls until the transaction has a receipt; the caller applies the timeout. Request errors are ignored, because they
+/// do not mean that the submitted vote has failed.
 async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -> Receipt {
     let request = jsonrpc::request("eth_getTransactionReceipt", json!([hash]));
     loop {
@@ -251,6 +255,6 @@ fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receip
         "{group} 的变更",
         group = before.approval.group
     );
-    // The address is still that of the question, which a live update would bring back.
+    // Disable live updates: the URL is still that of the confirmation form, which a refresh would show again.
     page(cx, heading, body).notice(ui::callout(tone, title, place)).still()
 }

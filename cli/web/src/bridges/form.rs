@@ -1,4 +1,5 @@
-//! The form for deposits and withdrawals. Its fields are in the address, so that it gives the command also without scripts.
+//! Renders the form for deposits and withdrawals. Its values are kept in the URL, so the page can show the equivalent
+//! command even without JavaScript.
 
 use althing_bridge_types::Side;
 use althing_cli::bridge::amount;
@@ -80,7 +81,8 @@ fn directions(view: View<'_>, chosen: Side) -> Markup {
     }
 }
 
-/// The wallet's account. The script fills in the balance, and the wallets if there are several.
+/// Renders the connected wallet's account, or a button to connect one. The browser script fills in the balance, and a
+/// choice of wallets if there are several.
 fn holder(view: View<'_>, origin: Side) -> Markup {
     html! {
         div.holder.stack.tight.needs-wallet {
@@ -119,7 +121,8 @@ const fn verb(origin: Side) -> &'static str {
     }
 }
 
-/// It holds only parsed values, so that no field can add to it.
+/// Returns the command line that is equivalent to the form. It is built only from parsed values, so that a form field
+/// cannot inject anything into it.
 fn command(view: View<'_>, origin: Side, order: Option<&Order>) -> String {
     let amount = order.map_or_else(
         || "AMOUNT".to_owned(),

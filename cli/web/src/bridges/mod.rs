@@ -1,4 +1,7 @@
-//! The page of a bridge. It shows only what the own agents report, so it needs no endpoint of the foreign chain (ADR 0088).
+//! The page of a token bridge, with its state, transfers, agents and a form for sending tokens.
+//!
+//! All data comes from the reports of this namespace's bridge agents, so the page needs no endpoint of the foreign
+//! chain (ADR 0088).
 
 mod form;
 mod plan;
@@ -92,7 +95,8 @@ fn page(cx: &Context, bridge: &BridgeState) -> Page {
     Page::new(Section::Bridges, title, body).lead(lead).actions(tabs)
 }
 
-/// Stands for the cards that need an agent's report.
+/// Renders the placeholder that replaces the transfer cards while the bridge is not deployed or no agent has reported
+/// on both chains.
 fn unread(cx: &Context, bridge: &BridgeState) -> Markup {
     let (title, line) = if bridge.verdict == BridgeVerdict::NotDeployed {
         let title = t!(cx, "The contracts are not deployed", "合约尚未部署");

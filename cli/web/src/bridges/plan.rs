@@ -1,4 +1,7 @@
-//! The checks and transactions that `assets/wallet.js` carries out with a wallet, each with its sentence. Pure.
+//! Builds the JSON plans that `assets/wallet.js` executes with the user's browser wallet.
+//!
+//! A plan names the chain, the checks to make and the transactions to send, each with the message to display. This
+//! module performs no I/O.
 
 use alloy_primitives::{Address, B256, Bytes, U256, hex};
 use alloy_sol_types::SolCall;
@@ -14,13 +17,13 @@ use super::view::View;
 use crate::t;
 use crate::words::Language;
 
-/// A transfer as the form describes it.
+/// A deposit or withdrawal that the user entered in the form, after validation.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Order {
     pub origin: Side,
-    /// In the token's smallest unit.
+    /// The amount to transfer, in the token's smallest unit.
     pub amount: U256,
-    /// `None` stands for the sender.
+    /// The recipient on the destination chain, or `None` for the sender's own account.
     pub recipient: Option<Address>,
 }
 
@@ -117,7 +120,8 @@ fn recipient(text: &str) -> Result<Address, InvalidOrder> {
     Ok(address)
 }
 
-/// The reason for which nothing should be sent now. The contracts accept transfers even while no agent signs.
+/// Returns a message that explains why no transfer should be sent now, or `None` if the bridge is open. The page must
+/// check this itself, because the contracts accept transfers even when no agent will sign them.
 pub(super) fn closure(view: View<'_>) -> Option<String> {
     match view.bridge.verdict {
         BridgeVerdict::Paused => Some(paused(view.language())),
@@ -151,7 +155,8 @@ fn call(to: Address, call: &impl SolCall) -> Value {
     json!({"to": to, "data": Bytes::from(call.abi_encode())})
 }
 
-/// The plan of the form's transfer, or its refusal.
+/// Builds the wallet script's JSON plan for the transfer in the form: checks, token approvals and the transfer itself.
+/// If the form is invalid or the bridge is closed, the JSON holds only a `refusal` message.
 pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
     let order = match closure(view).map_or_else(|| order(view).map_err(|it| it.sentence(view)), Err) {
         Ok(order) => order,
@@ -199,7 +204,8 @@ pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
     json!({"chain": chain(view, origin), "checks": checks, "steps": steps, "done": done})
 }
 
-/// The plan of a delivery by hand, if the transfer has its signatures.
+/// Builds the wallet script's JSON plan for delivering a transfer manually. Returns `None` unless the transfer is fully
+/// signed and awaits delivery.
 pub(super) fn delivery(view: View<'_>, transfer: &Transfer) -> Option<Value> {
     let side = transfer.origin.other();
     let step = json!({
@@ -210,7 +216,8 @@ pub(super) fn delivery(view: View<'_>, transfer: &Transfer) -> Option<Value> {
     Some(json!({"chain": chain(view, side), "checks": [], "steps": [step], "done": done}))
 }
 
-/// The reading of an account's balance on the chain that the form sends from.
+/// Builds the JSON with which the wallet script reads and displays the token balance of `account` on the form's source
+/// chain.
 pub(super) fn balance(view: View<'_>, account: Address) -> Value {
     let side = origin(view);
     let token = view.token;
@@ -221,7 +228,8 @@ pub(super) fn balance(view: View<'_>, account: Address) -> Value {
     })
 }
 
-/// A wallet is told only of a group's endpoint on this machine. Those of a foreign chain are secret, and not known here.
+/// Builds the JSON with which the wallet script selects the chain of `side`. It includes an RPC URL only for a group
+/// with an endpoint on this machine; a foreign chain's endpoints are secret and unknown to the web console.
 fn chain(view: View<'_>, side: Side) -> Value {
     let id = view.chains[side].chain_id;
     let name = view.chain_name(side);
@@ -240,7 +248,8 @@ fn chain(view: View<'_>, side: Side) -> Value {
     json!({"chainId": hex, "added": added, "wrong": wrong})
 }
 
-/// Words of the hook's refusals, as text and as they stand in an error's data, each with its sentence.
+/// Returns the known revert reasons of the bridge's hook contract. Each entry has a phrase to search for in an error,
+/// that phrase in hex as it appears in revert data, and the translated message to show.
 fn reasons(language: Language) -> Vec<(&'static str, String, String)> {
     let all = [
         (
@@ -273,7 +282,7 @@ fn reasons(language: Language) -> Vec<(&'static str, String, String)> {
         .into()
 }
 
-/// The sentences of the script that belong to no plan.
+/// Returns the wallet script's general status and error messages in `language`, as a JSON object.
 pub(super) fn words(language: Language) -> Value {
     json!({
         "declined": t!(language, "You declined in the wallet. The transfer was not sent.", "您已在钱包中拒绝，转账未发送。"),

@@ -1,4 +1,4 @@
-//! The two chains of a bridge with the settings in force, and its agents.
+//! Renders the cards that show a bridge's current settings on each of its two chains, and the state of its agents.
 
 use althing_bridge_types::{Finality, Side};
 use althing_cli::doctor::Symptom;

@@ -1,4 +1,4 @@
-//! The transfers under way and the last delivered ones, with their progress.
+//! Renders the table of a bridge's pending and recently delivered transfers, with their progress.
 
 use althing_bridge_types::{Finality, Stage, Transfer};
 use maud::{Markup, html};
@@ -79,7 +79,8 @@ fn progress(view: View<'_>, transfer: &Transfer) -> Markup {
                         t!(view, "{seen} of {depth} blocks", "{seen} / {depth} 个区块"),
                     )
                 }
-                // A tag moves in jumps, so its present distance from the head is only an estimate.
+                // The `finalized` and `safe` blocks advance in jumps, so their current distance from the head is only
+                // an estimate of the wait.
                 Finality::Finalized | Finality::Safe => {
                     let lag = origin.head.saturating_sub(origin.final_height);
                     measured(

@@ -1,4 +1,4 @@
-//! The words and small parts that the cards of a bridge share.
+//! Helpers that the cards of the bridge page share, for formatting amounts, addresses and chain names.
 
 use alloy_primitives::{Address, U256};
 use althing_bridge_types::{ChainStatus, Side, Sides, Token};
@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::words::{Language, number};
 use crate::{t, ui};
 
-/// A bridge whose chains an agent has read.
+/// The data for rendering a bridge's cards. It exists only once an agent has reported on the token and both chains.
 #[derive(Clone, Copy)]
 pub(super) struct View<'a> {
     pub cx: &'a Context,
@@ -33,12 +33,12 @@ impl<'a> View<'a> {
         self.cx.language
     }
 
-    /// The wallet's account, which the script puts into the address.
+    /// Returns the connected wallet's account, which the browser script adds to the URL as the parameter `account`.
     pub(super) fn account(&self) -> Option<Address> {
         self.cx.address.query.parsed("account")
     }
 
-    /// The group that a side is, if this namespace has it.
+    /// Returns the group on the given side of the bridge, or `None` if that side is not a group of this namespace.
     pub(super) fn group(&self, side: Side) -> Option<&'a GroupState> {
         let name = match side {
             Side::Foreign => self.bridge.foreign_group.as_deref()?,
@@ -48,13 +48,14 @@ impl<'a> View<'a> {
         groups.find(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name))
     }
 
-    /// A group's name, else `chain 1`.
+    /// Returns the display name of one side of the bridge: the group's name, or else its chain id, as in `chain 1`.
     pub(super) fn chain_name(&self, side: Side) -> String {
         let by_id = || t!(self, "chain {id}", "链 {id}", id = self.chains[side].chain_id);
         self.group(side).map_or_else(by_id, GroupState::label)
     }
 
-    /// The contract that has the balances of a side.
+    /// Returns the address of the ERC-20 contract on `side`: the original token on the foreign chain, or the wrapped
+    /// token on the group.
     pub(super) fn token_on(&self, side: Side) -> Address {
         match side {
             Side::Foreign => self.token.address,
@@ -62,7 +63,8 @@ impl<'a> View<'a> {
         }
     }
 
-    /// `1,204.5`, with every digit.
+    /// Formats an amount in the token's smallest units as an unrounded number of tokens with thousands separators, such
+    /// as `1,204.5`.
     pub(super) fn digits(&self, units: U256) -> String {
         let text = amount::number(units, self.token.decimals);
         match text.split_once('.') {
@@ -71,7 +73,8 @@ impl<'a> View<'a> {
         }
     }
 
-    /// The rest of a daily limit, which grows with every block. From one token on, it is rounded down to hundredths.
+    /// Formats the remaining allowance of a daily limit. The allowance grows with every block, so amounts of at least
+    /// one token are rounded down to two decimal places.
     pub(super) fn rest(&self, units: U256) -> String {
         let digits = self.digits(units);
         match digits.split_once('.') {
@@ -80,7 +83,7 @@ impl<'a> View<'a> {
         }
     }
 
-    /// `1,204.5 RLC`.
+    /// Formats an amount in the token's smallest units with the token's symbol, such as `1,204.5 RLC`.
     pub(super) fn tokens(&self, units: U256) -> String {
         format!("{} {}", self.digits(units), self.token.symbol)
     }
@@ -89,7 +92,7 @@ impl<'a> View<'a> {
         html! { span.amount { (self.digits(units)) " " (ui::name(&self.token.symbol)) } }
     }
 
-    /// An account or a contract, with a link if the explorer has its chain.
+    /// Renders an address, linked to the explorer if its chain is a group of this namespace.
     pub(super) fn address(&self, side: Side, address: Address) -> Markup {
         let href = self
             .group(side)
@@ -98,7 +101,8 @@ impl<'a> View<'a> {
     }
 }
 
-/// The name of a transfer that begins on a side.
+/// Returns the translated label for a transfer from `origin`: "Deposit" from the foreign chain, or "Withdrawal" from
+/// the group.
 pub(super) fn direction(language: Language, origin: Side) -> String {
     match origin {
         Side::Foreign => t!(language, "Deposit", "存入"),

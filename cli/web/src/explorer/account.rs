@@ -1,4 +1,4 @@
-//! An account or a contract: its state, its rights and its transactions.
+//! The explorer's page for an account or a contract, which shows its state, permissions and transactions.
 
 use althing_cli::console::decoding::{Fit, system_contract};
 use althing_governance::fisco_abi::{CHAIN_GOVERNANCE, LIFE_CYCLE, PERMISSION};
@@ -17,9 +17,9 @@ use crate::t;
 use crate::ui::{self, Tone};
 use crate::words::{count, number};
 
-/// The beginning of the code of an account that delegates to a contract (EIP-7702).
+/// The code prefix that identifies an account that delegates to a contract (EIP-7702).
 const DELEGATION: [u8; 3] = [0xef, 0x01, 0x00];
-/// Accounts that a list of rights shows.
+/// The maximum number of accounts shown in a list of managers or permitted writers.
 const LISTED_MAX: usize = 12;
 
 #[derive(Deserialize)]
@@ -49,7 +49,7 @@ fn is_frozen(status: Option<&Value>) -> bool {
         .is_some_and(|text| text.starts_with("frozen"))
 }
 
-/// The accounts in a system contract's list of grants.
+/// Extracts the account addresses from the JSON list of grants that a system contract returned.
 pub(super) fn granted(values: &[Value]) -> Vec<Address> {
     inner_json::<Vec<Grant>>(values)
         .into_iter()
@@ -233,7 +233,8 @@ fn interface(view: View<'_>, address: Address) -> Markup {
     }
 }
 
-/// The first accounts of a list, or the words for an empty one.
+/// Renders links to the first `LISTED_MAX` accounts of `list` and a count of the rest, or the text `none` if the list
+/// is empty.
 pub(super) fn accounts(view: View<'_>, list: &[Address], none: String) -> Markup {
     html! {
         @if list.is_empty() { (none) } @else { span.row { @for account in list.iter().take(LISTED_MAX) { (view.account(*account)) } } }

@@ -10,7 +10,7 @@ use anyhow::ensure;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// A method with its parameters.
+/// A JSON-RPC method name and its parameters.
 pub(super) type Request = (&'static str, Value);
 
 /// The error for a block or a state that no node could provide. It holds a node's message, which names the members that have the data.
@@ -29,7 +29,7 @@ impl fmt::Display for MissingHistory {
 
 impl std::error::Error for MissingHistory {}
 
-/// The requests of a batch in their order, each with the best response so far.
+/// The requests of a JSON-RPC batch in order, each with the best response that any node has given so far.
 pub(super) struct Answers(VecDeque<(Request, Option<Value>)>);
 
 impl Answers {
@@ -77,7 +77,8 @@ impl Answers {
     }
 }
 
-/// Returns whether there is no point in asking another node.
+/// Returns whether a response is definitive. It is not if the node lacks the requested history or the method, since
+/// another node may have it.
 fn is_final(response: &Value) -> bool {
     jsonrpc::error(response)
         .is_none_or(|error| !is_missing_history(&error) && error.code != i64::from(METHOD_NOT_FOUND))

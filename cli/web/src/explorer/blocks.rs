@@ -1,4 +1,4 @@
-//! The lists of blocks and of transactions, and one block.
+//! The explorer's lists of blocks and transactions, and its page for a single block.
 
 use althing_types::U256;
 use maud::{Markup, html};
@@ -24,7 +24,7 @@ struct Totals {
     failed_tx_sum: U256,
 }
 
-/// A header, and the number of the block's transactions.
+/// A block's header and its number of transactions.
 type Block = (Header, u64);
 
 fn requests(chain: Chain<'_>, height: u64) -> [Request; 2] {

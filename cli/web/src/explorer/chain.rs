@@ -1,4 +1,5 @@
-//! Reads one group through its nodes. Method names are literals of this folder, never text of a request.
+//! The explorer's JSON-RPC client for one group, and the types of the responses. Method names are always string
+//! literals, and never come from the browser's request.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +16,8 @@ use serde_json::{Value, json};
 use super::answers::{Answers, Request};
 use crate::backend::Backend;
 
-/// A block's height and an index in it, of a transaction or of an event. In addresses it is `42-7`.
+/// The position of a transaction or event in the ledger: a block height and an index within that block. URLs write it
+/// as `42-7`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 pub(super) struct Position {
     #[serde(rename = "blockNumber", deserialize_with = "quantity")]
@@ -42,7 +44,7 @@ impl FromStr for Position {
     }
 }
 
-/// The answer of `althing_getTransactions`.
+/// One page of transactions as returned by `althing_getTransactions`, with the position at which the next page starts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Listing {
@@ -51,6 +53,7 @@ pub(super) struct Listing {
     pub indexed_from: Option<U256>,
 }
 
+/// The summary of one transaction in a response of `althing_getTransactions`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Summary {
@@ -69,7 +72,7 @@ pub(super) struct Summary {
     pub fisco_status: u64,
 }
 
-/// FISCO's header.
+/// A block header as returned by FISCO's `getBlockHeaderByNumber`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Header {
@@ -89,13 +92,15 @@ pub(super) struct Header {
     pub signature_list: Vec<Signature>,
 }
 
+/// One signature of a block, reduced to the signer's index in the header's `sealer_list`.
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct Signature {
     #[serde(deserialize_with = "quantity")]
     pub index: u64,
 }
 
-/// FISCO's receipt, or its answer to `call`, which has only status and output.
+/// A transaction receipt in FISCO's format. Also used for the response to `call`, which has only a status and an
+/// output.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Receipt {
@@ -129,8 +134,8 @@ impl Chain<'_> {
         self.group.id.get()
     }
 
-    /// Asks the group's source, and then the namespace's other members for any blocks and states that the source lacks. Fails only if the
-    /// source does not answer at all.
+    /// Sends a batch to the group's preferred node (`source`), and retries on the namespace's other members any request
+    /// for blocks or state that it lacks. Fails only if the preferred node does not answer the batch at all.
     pub(super) async fn batch(&self, requests: Vec<Request>) -> anyhow::Result<Answers> {
         let id = self.group.id;
         let mut answers = Answers::new(requests);
@@ -146,7 +151,8 @@ impl Chain<'_> {
         Ok(answers)
     }
 
-    /// Returns the namespace's running members other than the source, those with the most blocks first.
+    /// Returns the nodes to fall back on: the group's running members in this namespace other than the preferred node,
+    /// the most up-to-date first.
     fn other_members(&self) -> Vec<&NodeName> {
         let mut hosts: Vec<_> = self.status.hosts(self.group.id).collect();
         hosts.retain(|(_, member)| member.height.is_some() && !member.is_outside() && !member.halted);
@@ -163,7 +169,8 @@ impl Chain<'_> {
             .with_context(|| format!("call {method}"))
     }
 
-    /// Newest first.
+    /// Lists up to `limit` transactions, newest first, optionally only those of `account` and those before the position
+    /// `before`.
     pub(super) async fn list(
         &self,
         account: Option<Address>,
@@ -175,7 +182,7 @@ impl Chain<'_> {
         self.ask(("althing_getTransactions", query)).await
     }
 
-    /// The request for a call that changes nothing. Its answer is a [`Receipt`].
+    /// Builds the JSON-RPC request for a read-only contract call. Its response deserialises to a [`Receipt`].
     pub(super) fn call(&self, from: Address, to: Address, input: Vec<u8>) -> Request {
         (
             "call",
@@ -183,7 +190,8 @@ impl Chain<'_> {
         )
     }
 
-    /// Calls functions of system contracts, each by address, name and arguments. A call that is refused gives no values.
+    /// Makes read-only calls of system contracts in one batch, each given as address, function name and arguments.
+    /// Returns each call's decoded results, which are empty if that call failed.
     pub(super) async fn system<const N: usize>(
         &self,
         calls: [(Address, &'static str, Vec<String>); N],
@@ -193,7 +201,7 @@ impl Chain<'_> {
         for (to, function, words) in calls {
             let interface = system_contract(to).context("no system contract is at that address")?;
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
-            // They take the selectors of both hashes.
+            // System contracts accept both Keccak-256 and SM3 selectors, so either hash function works.
             let input = interface.encode(function, &words, hashes()[0])?;
             requests.push(self.call(Address::ZERO, to, input.clone()));
             asked.push((interface, input));
@@ -211,7 +219,8 @@ impl Chain<'_> {
     }
 }
 
-/// The JSON in the string that a system contract returned.
+/// Deserialises the JSON string that a system contract returned as its first result. Returns `None` if it is missing or
+/// malformed.
 pub(super) fn inner_json<T: DeserializeOwned>(values: &[Value]) -> Option<T> {
     serde_json::from_str(values.first()?.as_str()?).ok()
 }

@@ -1,4 +1,4 @@
-//! The statuses of receipts and the result codes of system contracts, in words.
+//! Translated descriptions of receipt status codes and of the result codes of system contracts.
 
 use althing_cli::console::decoding;
 
@@ -23,7 +23,8 @@ pub(super) fn status_meaning(language: Language, status: u64) -> String {
     }
 }
 
-/// The English sentences are the console's. The Chinese ones are by kind of refusal, beside the exact code.
+/// Describes a system contract's error code in `language`. English uses the messages of `althing console`. Chinese
+/// shares one message among related codes, and pages show the exact code next to it.
 pub(super) fn code_meaning(language: Language, code: i64) -> String {
     if language == Language::English {
         let meaning = decoding::code_meaning(code);

@@ -1,4 +1,5 @@
-//! The contracts that have names: in FISCO's name service, in ABI files, and the ledger's own.
+//! The explorer's Contracts page, which lists the contracts in FISCO's contract name service (CNS), the user's ABI
+//! files and the system contracts.
 
 use althing_cli::console::decoding::system_contracts;
 use althing_cli::status::Platform;
@@ -17,24 +18,25 @@ use crate::page::Answer;
 use crate::t;
 use crate::ui::{self, Column, Table};
 
-/// Bytes of a name that the service accepts.
+/// The maximum length in bytes of a name in the contract name service.
 const NAME_BYTES_MAX: usize = 128;
-/// Contracts that are shown beside one file.
+/// The maximum number of matching contract addresses that are listed for one ABI file.
 const ADDRESSES_MAX: usize = 10;
 
+/// One version of a name in the contract name service, and the address registered for it.
 #[derive(Deserialize)]
 pub(super) struct Registration {
     version: String,
     address: Address,
 }
 
-/// All versions of a name, oldest first.
+/// Fetches all versions that the contract name service has for `name`, oldest first.
 pub(super) async fn versions(chain: Chain<'_>, name: &str) -> anyhow::Result<Vec<Registration>> {
     let [found] = chain.system([(CNS, "selectByName", vec![name.to_owned()])]).await?;
     Ok(inner_json(&found).unwrap_or_default())
 }
 
-/// The rows of a list that the field `from` selects, and links to the others.
+/// Paginates a list. Returns the rows that start at the URL parameter `from`, and links to the previous and next pages.
 pub(super) fn rows<'a, T>(cx: &Context, all: &'a [T]) -> (&'a [T], Markup) {
     let from = cx.address.query.parsed("from").unwrap_or(0).min(all.len());
     let end = (from + ROWS as usize).min(all.len());

@@ -1,4 +1,4 @@
-//! The events of one contract, newest first.
+//! Finds and renders the events of one contract, newest first.
 
 use althing_cli::console::decoding::Log;
 use althing_client::jsonrpc;
@@ -15,9 +15,10 @@ use crate::t;
 use crate::ui::{self, Tone};
 use crate::words::number;
 
-/// Searches of one page. They span billions of blocks unless some fail.
+/// The maximum number of `eth_getLogs` requests for one page. The block ranges grow exponentially, so this can cover
+/// billions of blocks unless requests fail.
 const SEARCHES_MAX: usize = 12;
-/// Bytes of markup of a page's events.
+/// The maximum size in bytes of the HTML for one page's list of events.
 const LIST_BYTES: usize = 80_000;
 
 #[derive(Deserialize)]
@@ -44,15 +45,18 @@ impl Entry {
 #[derive(Default)]
 struct Found {
     entries: Vec<Entry>,
-    /// The blocks below this height were not searched.
+    /// The lowest block height that the search reached; older blocks remain to be searched.
     reached: u64,
-    /// A block with more events than an answer holds.
+    /// The height of a block that was skipped because its events do not fit into one response.
     crowded: Option<u64>,
-    /// The newest block that no reachable node has, if the search got there.
+    /// The height at which the search ended because no reachable node still has that block.
     pruned: Option<u64>,
 }
 
-/// Nodes answer oldest first and refuse long answers. So this goes backwards, in ranges that grow while they hold too few events.
+/// Finds a page of a contract's newest events before the position `before`.
+///
+/// `eth_getLogs` returns the oldest events first and rejects large results. The search therefore moves backwards
+/// through block ranges, which grow while it has too few events and shrink after an error.
 async fn search(chain: Chain<'_>, contract: Address, before: Position, head: u64) -> anyhow::Result<Found> {
     let end = before.height.saturating_add(u64::from(before.index > 0));
     let mut found = Found {

@@ -1,4 +1,5 @@
-//! The newest successful writes to a system contract. They are the only list of tables, keys and contract names (ADR 0083).
+//! Reconstructs the recent successful writes to a system contract from the transactions sent to it. This is the only
+//! way to list tables, their keys and contract names (ADR 0083).
 
 use std::collections::BTreeMap;
 
@@ -8,42 +9,47 @@ use serde_json::json;
 
 use super::chain::{Chain, Receipt, Summary};
 
-/// Pages of 100 transactions that are read.
+/// The maximum number of pages, of 100 transactions each, that are read to find a system contract's recent writes.
 const PAGES: usize = 3;
-/// A longer transaction is left out, and so is the ABI in it.
+/// The maximum input size in bytes of a transaction that is decoded. A larger one is skipped, along with any ABI that
+/// it registers.
 const INPUT_BYTES_MAX: u64 = 256 << 10;
-/// Receipts of one request, which must fit into an answer.
+/// The number of receipts fetched in one batch, chosen so that they fit within the response size limit.
 const RECEIPTS_AT_ONCE: usize = 16;
-/// Enough for a table's list of fields.
+/// The maximum number of characters kept from each argument of a write, which is enough for a table's list of fields.
 const ARGUMENT_CHARS_MAX: usize = 1_024;
 
-/// A call of `insert`, `update` or `createTable`.
+/// A transaction that called `insert`, `update` or `createTable` on a system contract.
 #[derive(Clone, Debug)]
 pub(super) struct Write {
     pub transaction: Summary,
-    /// Its first three, not escaped. `None` if the contract refused it.
+    /// The call's first three arguments, unescaped, or `None` if the contract rejected the call.
     arguments: Option<[String; 3]>,
 }
 
+/// A cached list of the most recent writes to one system contract.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Journal {
-    /// The last transaction to the contract when this was read.
+    /// The hash of the contract's latest transaction when the journal was read, used to detect new transactions.
     newest: Option<B256>,
     writes: Vec<Write>,
-    /// Whether older transactions were left unread.
+    /// Whether the journal is incomplete, because older transactions were not read.
     pub is_cut: bool,
 }
 
 impl Journal {
-    /// Newest first, each with its first three arguments.
+    /// Returns the successful writes, newest first, each with the first three arguments of its call.
     pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = (&Summary, &[String; 3])> {
         self.writes
             .iter()
             .filter_map(|it| Some((&it.transaction, it.arguments.as_ref()?)))
     }
 
-    /// The oldest registration of each address in the name service's journal, with its name and version. A later one must not rename a
-    /// contract, so a journal that is cut has none: a stranger can push the true one out with empty transactions.
+    /// Returns the oldest registration of each address in the contract name service's journal, as transaction, name and
+    /// version.
+    ///
+    /// The oldest is used so that a later registration cannot rename a contract. An incomplete journal yields nothing,
+    /// because an attacker could have pushed the true registration out of it with empty transactions.
     pub(super) fn registrations(&self) -> BTreeMap<Address, (&Summary, &str, &str)> {
         let mut oldest = BTreeMap::new();
         for (transaction, [name, version, target]) in self.writes() {
@@ -56,7 +62,8 @@ impl Journal {
         oldest
     }
 
-    /// `None` if nothing has changed. Only the receipts of new transactions are read.
+    /// Returns an up-to-date journal for `contract`, or `None` if it has no new transactions. Only the receipts of new
+    /// transactions are fetched.
     pub(super) async fn updated(&self, chain: Chain<'_>, contract: Address) -> anyhow::Result<Option<Self>> {
         let newest = chain
             .list(Some(contract), None, 1)
@@ -102,7 +109,7 @@ impl Journal {
             let mut answers = chain.batch(requests).await?;
             for transaction in chunk {
                 let receipt: Receipt = answers.take()?;
-                // A refusal is a negative result of a transaction that succeeds.
+                // A rejected write is still a successful transaction; it returns a negative code.
                 let is_done = receipt.output.first() == Some(&0);
                 let call = interface.call(&receipt.input).filter(|_| is_done);
                 let arguments = call.and_then(|call| {

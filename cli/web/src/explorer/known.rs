@@ -1,4 +1,5 @@
-//! Finds the interfaces of contracts: among the ledger's own, in ABI files, and in the name service.
+//! Finds and caches the name and ABI of the contract at an address. The sources are the built-in system contracts, the
+//! user's ABI files and the contract name service (CNS).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -16,23 +17,26 @@ use super::chain::{Chain, Receipt};
 use super::journal::Journal;
 use crate::backend::Backend;
 
-/// A live page would otherwise read all files with each block.
+/// How long the ABI files are cached. Without the cache, a live page would read all of them again after every block.
 const FILES_AGE_MAX: Duration = Duration::from_secs(2);
-/// A group can be made anew under its number, with other code at an address.
+/// How long the match between a contract and an ABI file is cached. It must expire because a group can be recreated
+/// with the same id and different code at an address.
 const FITS_AGE_MAX: Duration = Duration::from_secs(60);
-/// Contracts whose code or ABI one page may fetch. The next look at it goes on with the others.
+/// The maximum number of contracts whose code or ABI is fetched while one page is rendered. The code of further
+/// contracts is fetched when the page is next rendered.
 const FETCHED_MAX: usize = 24;
-/// Bytes of the registered ABIs that are kept, and of those that one page uses.
+/// The maximum total size in bytes of ABIs from the contract name service. It applies both to the cache and to the ABIs
+/// that one page uses.
 const REGISTERED_BYTES_MAX: usize = 1 << 20;
-/// Contracts that are remembered for the list of files.
+/// The maximum number of contracts whose matching ABI file is remembered for display on the Contracts page.
 const MATCHED_MAX: usize = 256;
 
-/// The namespace's ABI files.
+/// The namespace's ABI files after parsing.
 #[derive(Debug, Default)]
 pub(super) struct Files {
     digest: u64,
     pub read: Vec<(String, Arc<Interface>)>,
-    /// Each with the reason.
+    /// The files that could not be read or parsed, as pairs of file name and error message.
     pub skipped: Vec<(String, String)>,
 }
 
@@ -54,7 +58,8 @@ impl Files {
     }
 }
 
-/// The findings that pages share. Everything in it can be found again.
+/// The explorer's cache of ABI files, contract matches and recent system contract writes, shared by all requests.
+/// Everything in it can be fetched again.
 #[derive(Debug, Default)]
 pub(crate) struct Memory(Mutex<Kept>);
 
@@ -62,13 +67,16 @@ pub(crate) struct Memory(Mutex<Kept>);
 struct Kept {
     files: Arc<Files>,
     files_read: Option<Instant>,
-    /// With the index of the file.
+    /// The best ABI file for each group id and contract address, as the strength of the match and an index into
+    /// `files.read`; `None` if no file matches.
     fits: BTreeMap<(u32, Address), Option<(Fit, usize)>>,
     fits_since: Option<Instant>,
-    /// Group, contract and the file that fitted it, the latest finding first. It outlasts `fits`.
+    /// Recent matches as group id, contract address and ABI file name, newest first. Unlike `fits`, these entries do
+    /// not expire with time.
     matched: VecDeque<(u32, Address, String)>,
     journals: BTreeMap<(u32, Address), Arc<Journal>>,
-    /// By the transaction that registered it; `None` for one that is no ABI.
+    /// The ABIs from the contract name service, by the hash of the registering transaction; `None` if the registered
+    /// text is not a valid ABI.
     registered: BTreeMap<B256, Option<Arc<Interface>>>,
     registered_bytes: usize,
 }
@@ -77,37 +85,41 @@ struct Kept {
 #[derive(Clone, Debug)]
 pub(super) enum Source {
     File(String, Fit),
-    /// Any account may register any address, so pages name the account.
+    /// The contract is registered in the contract name service. Anybody may register any address, so pages show the
+    /// registering account `by`.
     Registered {
         version: String,
         by: Address,
     },
 }
 
+/// A user's contract that was identified, with its name, the source of that name, and its ABI if available.
 #[derive(Clone, Debug)]
 pub(super) struct Contract {
-    /// Escaped.
+    /// The contract's name, with control characters escaped.
     pub name: String,
     pub source: Source,
     interface: Option<Arc<Interface>>,
 }
 
-/// The contracts that one page mentions.
+/// The names and ABIs that were found for the contracts that appear on one page.
 #[derive(Debug, Default)]
 pub(super) struct Known {
     pub files: Arc<Files>,
     pub contracts: BTreeMap<Address, Contract>,
-    /// Whether the name service has older transactions than were read, so that it names no contract.
+    /// Whether the contract name service has more transactions than were read, in which case none of its names are
+    /// used.
     pub names_are_cut: bool,
 }
 
 impl Known {
-    /// The interface of this very contract.
+    /// Returns the ABI that was identified for the contract at `address`, if any.
     pub(super) fn interface(&self, address: Address) -> Option<&Interface> {
         system_contract(address).or_else(|| self.contracts.get(&address)?.interface.as_deref())
     }
 
-    /// The interfaces to try: its own, and then every file, which serves for proxies and for events of libraries.
+    /// Returns the ABIs to try for decoding: first that of the contract at `address`, and then all ABI files, which
+    /// helps with proxies and with events of libraries.
     pub(super) fn interfaces(&self, address: Option<Address>) -> impl Iterator<Item = &Interface> {
         let own = address.and_then(|address| self.interface(address));
         own.into_iter()
@@ -115,7 +127,7 @@ impl Known {
     }
 }
 
-/// Each address once, and none of the ledger's own contracts.
+/// Removes duplicates and system contracts from a list of addresses, keeping the order.
 fn of_users(mut addresses: Vec<Address>) -> Vec<Address> {
     let mut seen = BTreeSet::new();
     addresses.retain(|address| system_contract(*address).is_none() && seen.insert(*address));
@@ -135,7 +147,7 @@ impl Memory {
         if read.is_some_and(|at| at.elapsed() < FILES_AGE_MAX) {
             return known;
         }
-        // Without the right to list ConfigMaps, pages still work, and say so as for a malformed file.
+        // If the user may not list ConfigMaps, report that like a malformed file, so that pages still work.
         let found = backend.abi_files().await.unwrap_or_else(|error| {
             let name = "althing.dev/abi".to_owned();
             let text = Err(error);
@@ -172,7 +184,11 @@ impl Memory {
         Ok(updated)
     }
 
-    /// Looks these addresses up, the first ones first. A file's address or code outranks the name service, which outranks a file's functions.
+    /// Looks up the names and ABIs of the contracts at `addresses`. The number of fetches is limited, and earlier
+    /// addresses have priority.
+    ///
+    /// An ABI file that matches by address or bytecode is preferred, then the contract name service, and last a file
+    /// that matches only by function selectors.
     pub(super) async fn identify(&self, chain: Chain<'_>, addresses: Vec<Address>) -> anyhow::Result<Known> {
         let addresses = of_users(addresses);
         let files = self.files(chain.backend).await;
@@ -211,7 +227,8 @@ impl Memory {
         })
     }
 
-    /// Contracts with the name of the file that fits each: those of the newest 100 transactions, and those that pages have shown.
+    /// Returns the contracts that match an ABI file, with that file's name. It considers the contracts of the latest
+    /// 100 transactions and those that earlier pages have shown.
     pub(super) async fn matched(&self, chain: Chain<'_>) -> anyhow::Result<Vec<(Address, String)>> {
         let files = self.files(chain.backend).await;
         if files.read.is_empty() {
@@ -227,7 +244,7 @@ impl Memory {
             .filter(|it| it.0 == chain.id())
             .map(|(_, address, file)| (address, file))
             .collect();
-        // A live page must not reorder them whenever their code is read again.
+        // Sort, so that the list on a live page keeps its order when the cache is refreshed.
         found.sort();
         Ok(found)
     }
@@ -259,7 +276,7 @@ impl Memory {
         let mut codes = chain.batch(requests).await?;
         for address in unknown {
             let code: Bytes = codes.take()?;
-            // An address without code may get some with the next block.
+            // Do not cache an address without code, because a contract may be deployed there in the next block.
             if !code.is_empty() {
                 let fit = Interface::best(files.read.iter().map(|(_, it)| &**it), address, &code);
                 fits.push((address, fit));
@@ -287,7 +304,8 @@ impl Memory {
         Ok(fits.into_iter().filter_map(contract).collect())
     }
 
-    /// The ABI in a transaction that registered a name.
+    /// Returns the ABI that `transaction` registered in the contract name service, from the cache if possible. Returns
+    /// `None` if that ABI is invalid.
     async fn registered(&self, chain: Chain<'_>, transaction: B256) -> anyhow::Result<Option<Arc<Interface>>> {
         if let Some(known) = self.kept().registered.get(&transaction) {
             return Ok(known.clone());

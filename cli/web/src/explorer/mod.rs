@@ -1,4 +1,8 @@
-//! The explorer: search, blocks, transactions, accounts, contracts and tables (docs/explorer.md). It keeps no copy of a chain.
+//! The block explorer, with search and pages for blocks, transactions, accounts, contracts and tables
+//! (docs/explorer.md).
+//!
+//! It keeps no copy of the chain, and queries the nodes for every page. `chain` sends the requests, `known` finds the
+//! names and ABIs of contracts, and `view` renders the parts that pages share.
 //!
 //! ```text
 //! chain: the node's answers ──┬─▶ view: shared parts ─▶ one file for each page
@@ -33,7 +37,7 @@ use chain::Chain;
 use known::Known;
 use view::{Tab, View, group_name};
 
-/// Answers `/explorer`, `/search`, `/tx/…` and `/groups/…`.
+/// Handles the explorer's URLs: `/explorer`, `/search`, `/tx/…` and `/groups/…`.
 pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> anyhow::Result<Answer> {
     let path = cx.path();
     let groups = &cx.status.groups;

@@ -1,4 +1,5 @@
-//! A contract's read functions as forms. They call, and never send a transaction.
+//! Renders a form for each `view` or `pure` function of a contract. Submitting a form makes a read-only call, never a
+//! transaction.
 
 use althing_cli::console::decoding::{HASH_PROBE, Interface, ReadFunction, hashes};
 use althing_cli::describe_error;
@@ -13,9 +14,9 @@ use super::view::{View, fitting, name, sentence};
 use crate::t;
 use crate::ui::{self, Tone};
 
-/// Bytes of markup of a page's forms.
+/// The maximum size in bytes of the HTML for one page of function forms.
 const FORMS_BYTES: usize = 70_000;
-/// A function beyond these bounds gets no form.
+/// The maximum number of parameters that a contract function may have to be offered as a form.
 const INPUTS_MAX: usize = 16;
 const SIGNATURE_BYTES_MAX: usize = 1_024;
 const ARGUMENT_BYTES_MAX: usize = 4_096;

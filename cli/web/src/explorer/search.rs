@@ -1,4 +1,4 @@
-//! The search of the top bar. One hit leads straight to its page.
+//! Handles the search box in the top bar. If there is exactly one result, the browser is redirected to its page.
 
 use althing_cli::describe_error;
 use althing_types::{Address, B256, Bytes, U256};
@@ -19,18 +19,19 @@ use crate::t;
 use crate::ui::{self, Tone};
 use crate::words::number;
 
-/// A nodeID with `0x` is the longest thing to look for.
+/// The maximum length in bytes of a search query. The longest searchable value is a nodeID with the prefix `0x`.
 const TEXT_BYTES_MAX: usize = 130;
-/// Fewer digits would match many nodeIDs, and most block numbers.
+/// The minimum number of hex digits for a search by nodeID prefix. A shorter prefix would match many nodeIDs, and clash
+/// with searches for block numbers.
 const NODE_DIGITS_MIN: usize = 4;
 
-/// The thing that a text can be on a chain.
+/// A search query, classified by its syntax as the kind of item to look up on a chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Sought {
     Height(u64),
     Hash(B256),
     Account(Address),
-    /// Of a contract or a table.
+    /// The name of a contract or a table.
     Name(String),
 }
 
@@ -57,7 +58,8 @@ struct Hit {
     /// The group that has it.
     location: Option<String>,
     href: String,
-    /// False for a part of a name, and for an address or an ABI file of which a group shows no sign.
+    /// Whether this is an exact match. It is `false` for a partial name, and for an address or ABI file that the group
+    /// shows no sign of using.
     is_exact: bool,
 }
 
@@ -127,7 +129,8 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
                 ["getTransactionByHash", "getBlockHeaderByHash"].map(|method| (method, json!([chain.id(), hash])));
             let mut answers = chain.batch(asked.to_vec()).await?;
             let transaction = answers.take::<Value>();
-            // An unknown block is an error. A known one settles the search, even if no node can rule out a transaction.
+            // The node reports an unknown block as an error. If the hash is a block's, ignore any error from the
+            // transaction lookup.
             if let Ok(header) = answers.take::<Header>() {
                 hits.push(block(header.number));
             } else if !transaction?.is_null() {

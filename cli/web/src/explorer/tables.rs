@@ -1,4 +1,5 @@
-//! FISCO's tables: those that are known, a table's fields, and the rows under a key.
+//! The explorer's pages for FISCO's tables: the list of known tables, a table's fields, and the rows stored under a
+//! key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,16 +19,16 @@ use crate::page::Answer;
 use crate::t;
 use crate::ui::{self, Column, Table};
 
-/// Bytes of a key that tables accept.
+/// The maximum length in bytes of a table key.
 const KEY_BYTES_MAX: usize = 255;
-/// A wider table shows each row as a list.
+/// The maximum number of fields for which rows are shown as a grid. With more, each row is shown as a list.
 const COLUMNS_MAX: usize = 8;
-/// Bytes of markup of a page's rows.
+/// The maximum size in bytes of the HTML for one page of table rows.
 const ROWS_BYTES: usize = 70_000;
 
 type Row = BTreeMap<String, String>;
 
-/// The key's field and then the others; `None` if there is no such table.
+/// Fetches the field names of a table, key first. Returns `None` if the table does not exist.
 pub(super) async fn fields(chain: Chain<'_>, table: &str) -> anyhow::Result<Option<Vec<String>>> {
     let [found] = chain.system([(CRUD, "desc", vec![table.to_owned()])]).await?;
     let lists = found.iter().filter_map(Value::as_str);
@@ -45,7 +46,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory) -> any
         known: &Known::default(),
     };
     let table = cx.address.query.get("table").filter(|it| it.len() <= KEY_BYTES_MAX);
-    // Not trimmed, since spaces count in a key.
+    // The key is not trimmed, because spaces in it are significant.
     let key = cx
         .address
         .query

@@ -1,4 +1,4 @@
-//! One transaction: its status, call, result, events and inner calls.
+//! The explorer's page for one transaction, which shows its status, decoded call and result, events and call tree.
 
 use althing_cli::console::decoding::{Field, revert_reason, system_contract};
 use althing_cli::describe_error;
@@ -18,14 +18,15 @@ use crate::t;
 use crate::ui::{self, Tone};
 use crate::words::{count, number};
 
-/// Bytes of markup of the events, and of the calls, of one page.
+/// The maximum size in bytes of the HTML for a page's list of events and, separately, for its list of calls.
 const LIST_BYTES: usize = 40_000;
-/// Events and calls whose contracts are looked up, more than fit into [`LIST_BYTES`].
+/// The number of events, and of calls, for which the contract's ABI is looked up. It is more than can be displayed
+/// within [`LIST_BYTES`].
 const LOOKED_UP: usize = 120;
-/// Deeper calls are indented alike.
+/// The maximum indentation level of the call tree. Deeper calls are not indented further.
 const INDENT_MAX: usize = 6;
 
-/// FISCO's object of a transaction. `to` is zero for a creation.
+/// A transaction as returned by FISCO's `getTransactionByHash`. `to` is the zero address for a contract creation.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Signed {
@@ -34,11 +35,11 @@ struct Signed {
     input: Bytes,
     value: U256,
     nonce: U256,
-    /// Zero in Ethereum's formats.
+    /// The last block that may include the transaction. It is zero for Ethereum transactions, which have no such limit.
     block_limit: U256,
 }
 
-/// A frame of geth's call tracer.
+/// One call and its nested calls, in the format of geth's `callTracer`.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Frame {
@@ -54,7 +55,7 @@ struct Frame {
 }
 
 impl Frame {
-    /// In the order of their beginning, each with its depth.
+    /// Returns this call and all nested calls in execution order, each with its nesting depth.
     fn flattened(&self) -> Vec<(usize, &Self)> {
         let mut frames = Vec::new();
         let mut open = vec![(0, self)];
@@ -67,7 +68,8 @@ impl Frame {
 }
 
 pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: B256) -> anyhow::Result<Answer> {
-    // Not in one batch: each answer has the input, which may be half of what an answer can hold.
+    // Fetch the transaction and its receipt separately: both contain the input, which can take half of the maximum
+    // response size.
     let signed: Option<Signed> = chain.ask(("getTransactionByHash", json!([chain.id(), hash]))).await?;
     let Some(signed) = signed else {
         let why = t!(
@@ -145,7 +147,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
         (call_tree(view, &frames))
     };
     let page = view.detail(Tab::Transactions, t!(cx, "Transaction", "交易"), body);
-    // It cannot change, and each look runs its block again.
+    // Disable live updates: the transaction cannot change, and every render re-executes its block for the trace.
     Ok(page.lead(whole(cx, &hash.to_string())).still().into())
 }
 
@@ -226,7 +228,8 @@ fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) 
     ui::facts(facts)
 }
 
-/// The reason why a transaction or a call failed, or the meaning of a system contract's negative result.
+/// Renders a notice that explains why a transaction or call failed, or what a system contract's negative result code
+/// means. The markup is empty on success.
 pub(super) fn failure(view: View<'_>, to: Option<Address>, receipt: &Receipt) -> Markup {
     if receipt.status != 0 {
         let reason = revert_reason(view.known.interfaces(to), &receipt.output);
@@ -287,7 +290,8 @@ pub(super) fn result(view: View<'_>, to: Option<Address>, receipt: &Receipt) -> 
     }
 }
 
-/// As many items as fit, from the one that the address names in the field `id`, and links to the others.
+/// Renders as many items of a list as fit into `LIST_BYTES`, starting at the index in the URL parameter named `id`,
+/// with links to the other pages.
 fn portion<T>(view: View<'_>, id: &str, class: &str, all: &[T], item: impl Fn(usize, &T) -> Markup) -> Markup {
     let from = view.cx.address.query.parsed(id).unwrap_or(0).min(all.len());
     let items = fitting(

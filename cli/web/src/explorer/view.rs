@@ -1,6 +1,7 @@
-//! The parts that the explorer's pages share. Pure.
+//! HTML components that the explorer's pages share. This module performs no I/O.
 //!
-//! Anybody who may send a transaction chooses the texts here. Each is escaped by [`plain`], cut, and counted against its page's size.
+//! Text from the chain is untrusted, because anybody who may send a transaction can choose it. Such text is escaped
+//! with [`plain`], truncated, and counted against the page's size limit.
 
 use althing_cli::console::decoding::{Decoded, Field, Log, plain, system_contract};
 use althing_cli::status::GroupState;
@@ -19,18 +20,19 @@ use crate::t;
 use crate::ui::{self, Column, Table, Tone};
 use crate::words::{Language, count, number};
 
-/// Rows of a page.
+/// The number of rows on one page of an explorer list.
 pub(super) const ROWS: u64 = 25;
 const NAME_CHARS_MAX: usize = 48;
 const VALUE_CHARS_MAX: usize = 600;
-/// Characters of a value within the line of its call.
+/// The maximum number of characters of an argument in the one-line summary of a call.
 const INLINE_CHARS_MAX: usize = 72;
-/// Bytes of markup of one call's or event's parameters.
+/// The maximum size in bytes of the HTML for the parameters of one call or event.
 const FIELDS_BYTES: usize = 10_000;
-/// Bytes of raw data that are shown at once.
+/// The number of bytes of raw input, output or code that are shown on one page.
 const DATA_BYTES: usize = 2_048;
 
-/// The first items, as far as their markup has about this many bytes. There is always room for one.
+/// Takes items until their HTML totals at least `bytes` bytes. The last item may exceed the limit, so even an oversized
+/// first item is returned.
 pub(super) fn fitting(items: impl Iterator<Item = Markup>, bytes: usize) -> Vec<Markup> {
     let mut used = 0;
     let fits = |item: &Markup| {
@@ -41,17 +43,17 @@ pub(super) fn fitting(items: impl Iterator<Item = Markup>, bytes: usize) -> Vec<
     items.take_while(fits).collect()
 }
 
-/// A name that a stranger chose.
+/// Renders an untrusted name, such as that of a contract or table, escaped and truncated.
 pub(super) fn name(text: &str) -> Markup {
     ui::name(elide_middle(&plain(text), NAME_CHARS_MAX))
 }
 
-/// A value that a stranger chose.
+/// Renders an untrusted value as code, escaped and truncated.
 pub(super) fn value(text: &str) -> Markup {
     html! { code translate="no" { bdi { (elide_middle(&plain(text), VALUE_CHARS_MAX)) } } }
 }
 
-/// A sentence of a node or a library, which may quote a stranger.
+/// Renders a message from a node or a library. It is escaped and truncated, because it may quote untrusted text.
 pub(super) fn sentence(text: &str) -> Markup {
     ui::foreign(elide_middle(&plain(text), VALUE_CHARS_MAX))
 }
@@ -60,7 +62,7 @@ pub(super) fn moment(unix_ms: u64) -> Timestamp {
     Timestamp::from_millisecond(unix_ms.try_into().unwrap_or(i64::MAX)).unwrap_or(Timestamp::MAX)
 }
 
-/// The tabs of the explorer, by the segment of their address.
+/// A top-level tab of the explorer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tab {
     Blocks,
@@ -89,7 +91,8 @@ impl Tab {
     }
 }
 
-/// A page about one group.
+/// The context for rendering an explorer page: the request, the group being browsed, and the contracts identified for
+/// the page.
 #[derive(Clone, Copy)]
 pub(super) struct View<'a> {
     pub cx: &'a Context,
@@ -102,12 +105,12 @@ impl View<'_> {
         self.cx.language
     }
 
-    /// The address of a page of this group.
+    /// Returns the URL of this group's explorer page at the relative path `rest`.
     pub(super) fn href(&self, rest: impl std::fmt::Display) -> String {
         format!("/groups/{}/{rest}", self.group.id)
     }
 
-    /// The page of a tab, with links to the other tabs and groups.
+    /// Wraps `body` in the page for the tab `shown`, with links to the other tabs and groups.
     pub(super) fn tab(&self, shown: Tab, body: Markup) -> Page {
         let tabs = [Tab::Blocks, Tab::Transactions, Tab::Contracts, Tab::Tables];
         let tabs = tabs.map(|tab| {
@@ -126,7 +129,7 @@ impl View<'_> {
             .actions(ui::tabs(&t!(self, "Groups", "群组"), groups))
     }
 
-    /// A page below a tab.
+    /// Wraps `body` in a detail page, such as that of a block, with breadcrumbs to the group and to the tab `under`.
     pub(super) fn detail(&self, under: Tab, title: String, body: Markup) -> Page {
         Page::new(Section::Explorer, title, body)
             .under(
@@ -155,7 +158,8 @@ impl View<'_> {
         ui::hash(self.cx, &id.to_string(), name, href.as_deref())
     }
 
-    /// The name of a system contract or of an agency's account, which no stranger can choose.
+    /// Returns the name of the system contract or agency that `address` belongs to. Unlike other contract names, an
+    /// attacker cannot choose these.
     pub(super) fn trusted_name(&self, address: Address) -> Option<&str> {
         let agency = || self.cx.status.agencies.iter().find(|it| it.account == Some(address));
         system_contract(address)
@@ -163,7 +167,8 @@ impl View<'_> {
             .or_else(|| Some(agency()?.name.as_str()))
     }
 
-    /// A contract's name stands beside its address, since another contract can pose as it.
+    /// Renders a link to an account or contract. An untrusted contract name is shown next to the address and never in
+    /// its place, because another contract could claim the same name.
     pub(super) fn account(&self, address: Address) -> Markup {
         let whole = format!("{address:#x}");
         let trusted = self.trusted_name(address);
@@ -179,7 +184,8 @@ impl View<'_> {
         }
     }
 
-    /// Says who gave a contract its name in CNS, or that CNS names none.
+    /// Renders a note on which account registered the contract's name in the contract name service (CNS), or that CNS
+    /// names are not used because its history is too long.
     pub(super) fn registrant(&self, contract: Option<Address>) -> Markup {
         let is_users = contract.is_some_and(|it| system_contract(it).is_none());
         let source = contract
@@ -203,7 +209,7 @@ impl View<'_> {
     }
 
     pub(super) fn table(&self, table: &str) -> Markup {
-        // A longer name is no table's, and would only make a long link.
+        // No table can have a longer name, so omit the link.
         let href = (table.len() <= 64).then(|| self.href(format_args!("tables?table={}", encode(table))));
         html! { a href=[href] { (name(table)) } }
     }
@@ -223,7 +229,7 @@ impl View<'_> {
         }
     }
 
-    /// The name of the function that an input begins with, else its selector.
+    /// Renders the name of the function that `input` calls, or its selector if no known ABI has it.
     pub(super) fn function(&self, to: Option<Address>, input: &[u8]) -> Markup {
         let known = self
             .known
@@ -239,12 +245,12 @@ impl View<'_> {
         }
     }
 
-    /// `transfer(0x12ab…cdef, 25)`.
+    /// Renders a decoded call on one line, such as `transfer(0x12ab…cdef, 25)`.
     pub(super) fn line(&self, decoded: &Decoded) -> Markup {
         html! { code.call translate="no" { b { (name(&decoded.name)) } (self.inline(&decoded.fields)) } }
     }
 
-    /// The first values, abridged, in parentheses.
+    /// Renders the first six values of `fields`, abbreviated, as a list in parentheses.
     pub(super) fn inline(&self, fields: &[Field]) -> Markup {
         let text = |field: &Field| match address_in(field) {
             Some(address) => self
@@ -260,7 +266,8 @@ impl View<'_> {
         }
     }
 
-    /// Parameters, each with its type and value. `of` is the contract that takes or gives them.
+    /// Renders decoded parameters with their names, types and values. `of` is the contract that they belong to; for a
+    /// system contract, nodeIDs and table names become links.
     pub(super) fn fields(&self, of: Option<Address>, fields: &[Field]) -> Markup {
         let is_system = of.and_then(system_contract).is_some();
         let shown = |field: &Field| {
@@ -291,7 +298,8 @@ impl View<'_> {
         html! { @if more > 0 { p.muted.small { (t!(self, "{more} more are not shown.", "另有 {more} 项未显示。")) } } }
     }
 
-    /// An event with its parameters, or else with its topics and data. `aside` says where it is from.
+    /// Renders an event with its decoded parameters, or with its raw topics and data if no ABI matches. `aside` shows
+    /// the event's origin next to its name.
     pub(super) fn event(&self, log: &Log, aside: &Markup) -> Markup {
         let decoded = self
             .known
@@ -319,7 +327,8 @@ impl View<'_> {
         }
     }
 
-    /// Raw bytes from the offset that the address has in the field `id`, folded unless that is there or `is_open`.
+    /// Renders a collapsible, paginated hex dump of `data`. The URL parameter named `id` gives the offset. The dump
+    /// starts expanded if that parameter is present or `is_open` is set.
     pub(super) fn data(&self, id: &str, title: &str, data: &[u8], is_open: bool) -> Markup {
         let asked: Option<usize> = self.cx.address.query.parsed(id);
         let from = asked.unwrap_or(0).min(data.len());
@@ -344,7 +353,8 @@ impl View<'_> {
         }
     }
 
-    /// In a block's own page, the first column has the index in place of block and time.
+    /// Builds a table of transactions. If `is_one_block` is set, it shows each transaction's index instead of its block
+    /// and time.
     pub(super) fn transactions(&self, listed: &[Summary], is_one_block: bool) -> Table {
         let mut columns = vec![Column::text(t!(self, "Transaction", "交易"))];
         if is_one_block {
@@ -385,7 +395,8 @@ impl View<'_> {
         table
     }
 
-    /// Links to the newest rows and to older ones, by the field `before`.
+    /// Renders the "Newest" and "Older" links of a list that is paginated with the URL parameter `before`. `next` is
+    /// that parameter's value for the next older page.
     pub(super) fn older(&self, next: Option<impl ToString>) -> Markup {
         let address = &self.cx.address;
         let has_newer = address.query.get("before").is_some();
@@ -401,7 +412,7 @@ impl View<'_> {
         }
     }
 
-    /// Names the ABI files that could not be read.
+    /// Renders a warning that lists the ABI files that could not be read, if there are any.
     pub(super) fn skipped_files(&self) -> Markup {
         let skipped = &self.known.files.skipped;
         let line = |(file, why): &(String, String)| html! { p { (value(file)) ": " (sentence(why)) } };
@@ -424,13 +435,14 @@ fn address_in(field: &Field) -> Option<Address> {
     field.value.as_str().filter(|_| field.kind == "address")?.parse().ok()
 }
 
-/// The contracts that transactions call or create.
+/// Returns the addresses of the contracts that the given transactions call or create.
 pub(super) fn recipients(listed: &[Summary]) -> Vec<Address> {
     let called = listed.iter().filter(|it| it.input_bytes > 0);
     called.filter_map(|it| it.to.or(it.contract_address)).collect()
 }
 
-/// The page is live, so it turns into the block or the transaction once that exists.
+/// Builds the 404 page for a block or transaction that does not exist. The page updates live, so it shows the item as
+/// soon as it appears.
 pub(super) fn missing(cx: &Context, group: &GroupState, under: Tab, title: String, why: &str) -> Answer {
     let body = ui::callout(Tone::Unknown, t!(cx, "Not found", "未找到"), html! { p.wrap { (why) } });
     let page = View {
@@ -442,12 +454,12 @@ pub(super) fn missing(cx: &Context, group: &GroupState, under: Tab, title: Strin
     page.status(StatusCode::NOT_FOUND).into()
 }
 
-/// A hash or an address in full, to copy.
+/// Renders a hash or an address in full, with a copy button.
 pub(super) fn whole(cx: &Context, text: &str) -> Markup {
     html! { span.whole { code { (text) } (ui::copy(cx, text)) } }
 }
 
-/// A command of FISCO's console about the group of a page.
+/// Returns the shell command that runs `command` in the `console` for this page's namespace and group.
 pub(super) fn console_line(view: View<'_>, command: &str) -> String {
     let status = &view.cx.status;
     let program = status.platform.program();

@@ -1,20 +1,21 @@
-//! The controls of the forms, and the result that each form gives.
+//! The HTML input controls of the manifest forms, and the types of a form's result.
 
 use maud::{Markup, html};
 
 use super::draft::Draft;
 use crate::change::Consequences;
 
-/// A form with the values of the address, and what follows from them.
+/// A form's controls filled in from the URL's query, with the resulting manifest change or validation error.
 pub(super) struct Filled {
     pub(super) controls: Markup,
     pub(super) outcome: Result<Proposal, Refusal>,
 }
 
+/// The result of a valid form: the edited manifest, and what applying it would do.
 pub(super) struct Proposal {
     pub(super) draft: Draft,
     pub(super) consequences: Consequences,
-    /// The step after the command, in words.
+    /// A description of what happens, or what the user should do, after the manifest is applied.
     pub(super) afterwards: Markup,
 }
 
@@ -34,7 +35,7 @@ impl From<anyhow::Error> for Refusal {
     }
 }
 
-/// A value that is posted, and the text that stands for it.
+/// One option of a form control: the submitted value and its label.
 pub(super) type Choice = (String, String);
 
 pub(super) fn named(name: impl ToString) -> Choice {
@@ -66,7 +67,7 @@ pub(super) fn select(label: String, name: &str, chosen: &str, choices: impl Into
     }
 }
 
-/// Radio buttons or check boxes, by `kind`.
+/// Renders a group of radio buttons or check boxes; `kind` is the HTML input type. The values in `chosen` are selected.
 pub(super) fn boxes(
     kind: &str,
     label: String,

@@ -1,4 +1,4 @@
-//! The file that a form writes, and its check by the rules of `althing up`.
+//! Builds the edited manifest file that a form offers for download, and validates it by the same rules as `althing up`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -17,29 +17,30 @@ use serde_json::Value;
 
 use super::yaml;
 
-/// The namespace of objects that name none.
+/// The namespace assumed for manifests that have no `metadata.namespace`.
 const DEFAULT_NAMESPACE: &str = "default";
 
-/// The part of a file that a draft is. Of a file with a Secret it is one document, since the cookie alone reads these pages.
+/// Whether a draft is a whole manifest file or only one YAML document of it. A file that may contain a Secret is never
+/// shown in full, because these pages need only the session cookie and not the access key.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Extent {
     File,
     NewDocument,
-    /// The document of this Group.
+    /// Only the document of the named Group, which replaces the existing one in the file.
     Document(GroupName),
 }
 
-/// A text, before and after the change.
+/// A proposed edit of a manifest file, with the text before and after it.
 #[derive(Debug)]
 pub(super) struct Draft {
-    /// On this machine, the path of a file that exists. For a cluster, only a name.
+    /// The path of the existing manifest file on this machine or, for a cluster, a suggested file name.
     pub(super) path: PathBuf,
     pub(super) extent: Extent,
     pub(super) before: String,
     pub(super) after: String,
 }
 
-/// The declared objects, and on this machine their files.
+/// The current manifests that the forms edit. For nodes on this machine, it also holds the text of their files.
 pub(super) struct Sources<'a> {
     pub(super) status: &'a NamespaceStatus,
     pub(super) manifests: &'a NamespaceManifests,
@@ -74,10 +75,11 @@ impl<'a> Sources<'a> {
         object["kind"] == kind && namespace == self.status.namespace.as_str()
     }
 
-    /// Adds an object to the file that has others of its kind. A new file would be missing from a kustomization.
+    /// Drafts the addition of a new object. On this machine it is appended to a file with other objects of its kind,
+    /// because a new file would be missing from a kustomization. For a cluster it gets its own file.
     pub(super) fn add(&self, kind: &str, name: &str, object: &impl Serialize) -> anyhow::Result<Draft> {
         let holding = |kind| {
-            // Partners' objects are in files that the import of a bundle rewrites.
+            // Skip external objects, because `bundle import` rewrites their files.
             let is_own = |it: &Value| self.is_of(kind, it) && it["spec"]["external"].is_null();
             self.files
                 .iter()
@@ -104,7 +106,7 @@ impl<'a> Sources<'a> {
         })
     }
 
-    /// Changes `spec.agreed` of a Group.
+    /// Drafts a change to the named Group's manifest, by applying `edit` to its `spec.agreed`.
     pub(super) fn edit(&self, name: &GroupName, edit: impl FnOnce(&mut Agreed)) -> anyhow::Result<Draft> {
         let written;
         let files = match (self.status.platform, self.manifests.groups.get(name)) {
@@ -135,7 +137,8 @@ impl<'a> Sources<'a> {
         })
     }
 
-    /// The refusals of the schemas and of the controllers, in their words. Objects that the draft leaves as they are do not count.
+    /// Validates the objects that a draft adds or changes against the schemas and the operator's controllers. Returns
+    /// their error messages, or an empty list if the draft is valid.
     pub(super) fn check(&self, draft: &Draft, now: Timestamp) -> anyhow::Result<Vec<String>> {
         let file = SourceFile {
             name: draft.name(),
@@ -184,7 +187,8 @@ impl<'a> Sources<'a> {
             };
             GenesisDocument::of(genesis::make(&valid.genesis, &inputs)?).map(drop)
         });
-        // A pending object only waits, as for the key of a Node that is declared and not applied yet.
+        // Pending is not an error: the object merely waits, for example for the key of a Node that has not been applied
+        // yet.
         let stalled = nodes.chain(groups).filter_map(|outcome| match outcome {
             Err(Hold::Stalled(obstacle)) => Some(obstacle.message),
             _ => None,
@@ -194,7 +198,8 @@ impl<'a> Sources<'a> {
 }
 
 impl Draft {
-    /// A single document must not be saved over its file, nor be read as a further one.
+    /// Returns the file name for the download. A single document gets the suffix `.part`, so that it neither overwrites
+    /// the whole file nor is read as an additional manifest.
     pub(super) fn name(&self) -> String {
         let ending = if self.extent == Extent::File { "" } else { ".part" };
         format!("{}{ending}", self.path.file_name().unwrap_or_default().display())

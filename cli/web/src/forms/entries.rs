@@ -20,7 +20,7 @@ const ROLES: [(&str, Role, MemberRole); 3] = [
     ("Free", Role::Free, MemberRole::Free),
 ];
 
-/// A declared group whose chain answers.
+/// The group that a form changes, with the governance state read from its chain.
 struct Target<'a> {
     name: &'a GroupName,
     group: &'a GroupState,
@@ -60,7 +60,8 @@ impl<'a> Target<'a> {
         (control, target.map_err(Refusal::from))
     }
 
-    /// Tries a vote on a copy of the chain's state. Gives the number of the change, and its consequences.
+    /// Simulates a vote for `request` on a copy of the governance state. Returns the change's sequence number and its
+    /// consequences, or the reason why the chain would reject it.
     fn weigh(&self, cx: &Context, request: ChangeRequest) -> Result<(i64, Consequences), Refusal> {
         let state = &self.chain.governance;
         let now = self.chain.now;
@@ -91,7 +92,8 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
     let nodes = &sources.manifests.nodes;
     let query = &cx.address.query;
     let state = target.as_ref().ok().map(|it| &it.chain.governance);
-    // A Node that is not applied yet has no key, and so no history on any chain.
+    // A Node that has not been applied has no nodeID yet. The all-zero id stands in for it, since that has no history
+    // on any chain either.
     let id_of = |name: &str| {
         cx.status
             .index
@@ -159,7 +161,8 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
     }
 }
 
-/// The votes that applying a role casts, and those that are missing then. Votes that the chain has already count too.
+/// Describes which agencies vote automatically when a role change is applied, and whether it then passes. Votes already
+/// on the chain are counted too.
 fn voters(cx: &Context, sources: &Sources<'_>, target: &Target<'_>, request: ChangeRequest) -> Markup {
     let state = &target.chain.governance;
     let number = state.next_number(&request.subject());
@@ -253,7 +256,8 @@ pub(super) fn seat(cx: &Context, sources: &Sources<'_>) -> Filled {
     }
 }
 
-/// A list has one entry for each subject.
+/// Replaces the entry that `is_same` matches, or appends `entry` if there is none, so that each node or agency is
+/// listed once.
 fn put<T>(entries: &mut Vec<T>, entry: T, is_same: impl Fn(&T) -> bool) {
     match entries.iter_mut().find(|it| is_same(it)) {
         Some(old) => *old = entry,

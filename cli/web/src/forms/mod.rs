@@ -1,7 +1,10 @@
-//! Forms that write manifests. They apply nothing: the manifests stay the only way to change a consortium (ADR 0084).
+//! Forms that generate manifests for a new node, a new group, a node's role or an agency's committee seat.
+//!
+//! The forms apply nothing. The user saves and applies the result, so manifests remain the only way to change a
+//! consortium (ADR 0084).
 //!
 //! ```text
-//! the address ─▶ a form ─▶ the edited file ─▶ the checks of `up` ─▶ its difference, consequences and command; or its download
+//! URL query ─▶ form ─▶ edited file ─▶ validation ─▶ page with diff, consequences and command, or download
 //! ```
 
 mod controls;
@@ -21,7 +24,7 @@ use controls::{Filled, Proposal, Refusal};
 use draft::{Draft, Extent, Sources};
 use yaml::Line;
 
-/// Unchanged lines that are shown before and after the change.
+/// The number of unchanged lines that the diff shows before and after the change.
 const CONTEXT_LINES: usize = 6;
 
 type Form = fn(&Context, &Sources<'_>) -> Filled;
@@ -64,7 +67,7 @@ pub(crate) fn route(cx: &Context) -> anyhow::Result<Answer> {
             "这些表单只生成清单，不会应用任何变更。"
         ))
         .actions(ui::tabs(&t!(cx, "Forms", "表单"), tabs));
-    // Checking manifests is too costly to repeat for every block.
+    // Disable live updates, because validating the manifests is too expensive to repeat for every block.
     Ok(page.still().into())
 }
 

@@ -19,10 +19,12 @@ const PROTOCOLS: [(&str, ConsensusKind); 3] = [
     ("Raft", ConsensusKind::Raft),
     ("Aura", ConsensusKind::Aura),
 ];
-/// The sealers that a new form proposes: the fewest of which one may fail under every protocol.
+/// The number of sealers that the new-group form preselects. Four is the fewest that tolerate one failure under every
+/// consensus protocol.
 const FIRST_SEALERS: usize = 4;
 
-/// The value of a field. The proposal holds only until the form is sent, so that a field can be emptied.
+/// Returns a form field's submitted value, or the default `proposal` if the URL lacks the field. A submitted empty
+/// value stays empty.
 fn value<'a>(cx: &'a Context, name: &'a str, proposal: &'a str) -> &'a str {
     cx.address.query.all(name).next().map_or(proposal, str::trim)
 }
@@ -43,7 +45,8 @@ fn bad_name(cx: &Context) -> String {
     )
 }
 
-/// As the Consortium writes it: a folder whose manifests name no namespace can be applied to any.
+/// Returns the `metadata.namespace` for a new object, copied from the Consortium. It is `None` if the Consortium has
+/// none, so that the manifests can still be applied to any namespace.
 fn namespace(sources: &Sources<'_>) -> Option<String> {
     sources
         .manifests
@@ -111,7 +114,7 @@ pub(super) fn node(cx: &Context, sources: &Sources<'_>) -> Filled {
     }
 }
 
-/// The fields of a new Group, as they were typed.
+/// The unvalidated input of the form for a new Group.
 struct GroupFields<'a> {
     name: &'a str,
     id: &'a str,
@@ -130,7 +133,7 @@ pub(super) fn group(cx: &Context, sources: &Sources<'_>) -> Filled {
         .max();
     let id = (highest.unwrap_or_default() + 1).to_string();
     let name = format!("group-{id}");
-    // A box without a tick sends nothing, so only the name tells whether the form was sent.
+    // Unticked check boxes submit nothing, so the field `name` is used to detect that the form was submitted.
     let (sealers, seats) = if query.all("name").next().is_some() {
         (query.all("sealer").collect(), query.all("seat").collect())
     } else {
@@ -177,7 +180,7 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
         )
         .into());
     };
-    // The manifests do not know a group that was made at the console.
+    // Check the id against the running groups, because one created with `generateGroup` has no manifest.
     if let Some(other) = cx
         .status
         .groups
@@ -194,7 +197,7 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
     }
     let protocol = PROTOCOLS.iter().find(|(name, _)| *name == fields.protocol);
     let (protocol, kind) = *protocol.ok_or_else(|| t!(cx, "Choose a consensus protocol.", "请选择共识协议。"))?;
-    // Taken from the manifests, so that a name that is made up or repeated in the address counts for nothing.
+    // Select from the manifests, so that unknown or repeated names in the URL are ignored.
     let sealers: Vec<_> = manifests
         .nodes
         .iter()

@@ -1,6 +1,7 @@
-//! Edits files of manifests as text, so that comments and other documents stay as they are. Pure.
+//! Edits manifest files as text, so that comments and other documents are preserved. This module performs no I/O.
 //!
-//! All new text comes from the YAML serialiser, and every edit is parsed again: no input is ever put into YAML as text.
+//! User input is never spliced into YAML directly: all new text comes from the serialiser, and every edit is checked by
+//! parsing it again.
 
 use std::ops::Range;
 
@@ -11,17 +12,18 @@ use anyhow::{Context, ensure};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-/// The manifest that `kubectl apply` was given last.
+/// The annotation in which `kubectl apply` stores the last manifest that it applied.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// Also one in a list or in a comment, and any text that cannot be read.
+/// Returns whether YAML text may contain a Secret. The check is conservative: a Secret inside a list or a comment
+/// counts, and so does unparsable text.
 pub(super) fn may_hold_secret(text: &str) -> bool {
     let is_secret = |it: &Value| it.to_string().contains(r#""kind":"Secret"#);
     let parsed = serde_yaml::from_multiple::<Value>(text).ok();
     text.contains("kind: Secret") || parsed.is_none_or(|all| all.iter().any(is_secret))
 }
 
-/// The file with one more document.
+/// Returns `text` with `object` appended as a further YAML document.
 pub(super) fn append(text: &str, object: &impl Serialize) -> anyhow::Result<String> {
     let separator = match text.chars().last() {
         None => "",
@@ -31,7 +33,7 @@ pub(super) fn append(text: &str, object: &impl Serialize) -> anyhow::Result<Stri
     Ok(format!("{text}{separator}{}", to_yaml(object)?))
 }
 
-/// A Group as a person would apply it: without its status, and without the metadata that the API server adds.
+/// Serialises a Group as a manifest that can be applied, without its status and the metadata that the API server adds.
 pub(super) fn manifest_of(group: &Group) -> anyhow::Result<String> {
     let mut annotations = group.metadata.annotations.clone().unwrap_or_default();
     let applied = annotations.remove(LAST_APPLIED);
@@ -40,7 +42,8 @@ pub(super) fn manifest_of(group: &Group) -> anyhow::Result<String> {
     object.metadata.labels = group.metadata.labels.clone();
     object.metadata.annotations = Some(annotations).filter(|it| !it.is_empty());
     let mut value = serde_json::to_value(&object)?;
-    // The API server refuses any difference in a genesis. Its type would drop the timestamp's fraction, and fields that are false or empty.
+    // The API server rejects any change to a genesis, so restore what serialising the Rust type drops: the timestamp's
+    // fraction, and fields that are false or empty.
     value["spec"]["genesis"]["timestamp"] = json!(group.spec.genesis.timestamp.0);
     let applied = applied.and_then(|it| serde_json::from_str::<Value>(&it).ok());
     if let Some(genesis) = applied.as_ref().and_then(|it| it.pointer("/spec/genesis"))
@@ -51,7 +54,8 @@ pub(super) fn manifest_of(group: &Group) -> anyhow::Result<String> {
     to_yaml(&value)
 }
 
-/// The file with another `spec.agreed` in the Group at `range`. A document whose layout defeats the edit is written anew.
+/// Applies `edit` to `spec.agreed` of the Group at the byte range `range` of `text`, and returns the whole new text. If
+/// the document's layout prevents an in-place edit, the Group is serialised afresh.
 pub(super) fn edit_agreed(text: &str, range: Range<usize>, edit: impl FnOnce(&mut Agreed)) -> anyhow::Result<String> {
     let document = &text[range.clone()];
     let parse = |text: &str| serde_json::from_value::<Group>(serde_yaml::from_str(text).ok()?).ok();
@@ -73,7 +77,7 @@ pub(super) enum Line<'a> {
     Added(usize, &'a str),
 }
 
-/// The one stretch in which two texts differ, between at most `context` lines that they share.
+/// Computes a line diff of two texts as a single changed region, with up to `context` unchanged lines on each side.
 pub(super) fn compare<'a>(before: &'a str, after: &'a str, context: usize) -> Vec<Line<'a>> {
     let old: Vec<_> = before.lines().collect();
     let new: Vec<_> = after.lines().collect();
@@ -85,7 +89,7 @@ pub(super) fn compare<'a>(before: &'a str, after: &'a str, context: usize) -> Ve
     let removed = old[head..old.len() - tail].iter().map(|it| Line::Removed(it));
     let added = (head..end).map(|it| Line::Added(it + 1, new[it]));
     let lines = kept(head.saturating_sub(context)..head).chain(removed).chain(added);
-    // The name of the next document would be taken for that of the changed one.
+    // End the context at the next document, whose name could be mistaken for that of the changed one.
     let following = new[end..].iter().take(context).take_while(|it| !it.starts_with("---"));
     lines.chain(kept(end..end + following.count())).collect()
 }

@@ -1,4 +1,5 @@
-//! Decodes the events of the governance contract, and the calls that cast votes. Pure; every answer of a node is untrusted.
+//! Decodes the events of the governance contract and the transactions that cast votes. All data from nodes is treated
+//! as untrusted. This module performs no I/O.
 
 use alloy_primitives::Bytes;
 use alloy_sol_types::{SolCall, SolEvent};
@@ -11,21 +12,22 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// An event, at its place in the chain.
+/// A governance event, with the block, time and transaction in which it occurred.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
-    /// The height of its block, and its index there.
+    /// The height of the event's block, and the event's log index within that block.
     pub(crate) position: (u64, u64),
     pub(crate) time: Option<Timestamp>,
     pub(crate) transaction: B256,
     pub(crate) event: GovernanceEvent,
 }
 
-/// The events but `Done`, which always follows `Passed` or the last `Stepped`.
+/// A decoded event of the governance contract. `Done` is omitted, because it always follows `Passed` or the last
+/// `Stepped`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum GovernanceEvent {
     Voted(Address, ChangeId),
-    /// With the subject as [`logs::subject_name`] writes it.
+    /// An account withdrew its vote. The string is the vote's subject, as formatted by [`logs::subject_name`].
     Withdrawn(Address, String),
     Passed(ChangeId),
     Stepped {
@@ -33,15 +35,17 @@ pub(crate) enum GovernanceEvent {
         from: Role,
         to: Role,
     },
-    /// With the identifier of the reason.
+    /// A change that had passed was set aside before it was completed. The string identifies the reason, such as
+    /// `Expired`.
     Lapsed(ChangeId, String),
-    /// From this height on.
+    /// The committee restarted the group with new sealers after the block at this height.
     Recovered(u64),
     LeaseGranted(NodeId, Option<Timestamp>),
     LeaseEnded(NodeId),
 }
 
-/// The hashes of a signature. A group uses one of them for its topics and selectors.
+/// Returns the Keccak-256 and SM3 hashes of an event or function signature. A group uses one of them for its topics and
+/// selectors.
 pub(super) fn hashes(signature: &str) -> [B256; 2] {
     [Cryptography::Standard, Cryptography::Sm].map(|it| althing_operator::suite::of(it).hash_fn()(signature.as_bytes()))
 }
@@ -54,7 +58,7 @@ fn bytes(value: &Value) -> Option<Vec<u8>> {
     Bytes::deserialize(value).ok().map(Vec::from)
 }
 
-/// Reads a list of logs, and skips those that it does not understand.
+/// Decodes a JSON array of logs into governance events, skipping unknown and malformed ones.
 pub(crate) fn records(logs: &Value) -> Vec<Record> {
     let record = |log: &Value| {
         let seconds = quantity(&log["blockTimestamp"]).and_then(|it| i64::try_from(it).ok());
@@ -104,8 +108,10 @@ fn event(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
     })
 }
 
-/// The change that a transaction votes for. Events name a change only by its hash. `None` for a vote through another contract, whose
-/// input may claim anything.
+/// Decodes the change that a transaction votes for from its input, since events identify a change only by its hash.
+///
+/// Returns `None` unless the transaction calls a system contract directly, because the input of any other contract
+/// proves nothing about the vote.
 pub(super) fn request_of(transaction: &Value) -> Option<ChangeRequest> {
     use ChangeRequest::{Config, Frozen, Operator, Permission, Threshold, Weight};
     let to = Address::deserialize(&transaction["to"]).ok()?;

@@ -1,4 +1,5 @@
-//! The votes and changes of a group. The events of its governance contract are the audit trail; nothing else is kept.
+//! The History page, which lists a group's past votes and changes. It reads them from the events of the governance
+//! contract, which are the only audit trail.
 
 mod events;
 mod read;
@@ -31,7 +32,7 @@ pub(crate) async fn route(cx: &Context, backend: &Backend) -> anyhow::Result<Ans
     let before = query
         .parsed("before")
         .map(|height: u64| (height, query.parsed("event").unwrap_or(0)));
-    // The source may be behind the highest node, which can have left the group.
+    // Use the height of the node that is queried. Another node may be higher, but may have left the group.
     let source = group.and_then(|group| {
         Some((
             group.id,

@@ -13,21 +13,24 @@ use serde_json::{Value, json};
 use super::events::{GovernanceEvent, Record, hashes, records, request_of};
 use crate::ui::ROWS_MAX;
 
-/// Blocks of the first search. Each further one spans [`GROWTH`] times as many, so a quiet chain of any length takes a few.
+/// The number of blocks that the first `eth_getLogs` request covers. Each further request covers [`GROWTH`] times as
+/// many, so a few suffice for a chain of any length with few events.
 const FIRST_SPAN: u64 = 4_096;
 const GROWTH: u64 = 16;
-/// Searches for one page.
+/// The maximum number of `eth_getLogs` requests in the search for one page of history.
 const SEARCHES_MAX: usize = 12;
 
-/// The height of a block and the index of an event in it.
+/// The position of an event in the ledger: its block's height and its log index.
 pub(super) type Position = (u64, u64);
 
+/// One page of a group's governance history.
 #[derive(Debug, Default)]
 pub(super) struct Excerpt {
     pub(super) records: Vec<Record>,
-    /// The changes whose votes could be read.
+    /// The decoded content of the changes that the page's events refer to, by id. A change is absent if no vote for it
+    /// could be decoded.
     pub(super) requests: BTreeMap<ChangeId, ChangeRequest>,
-    /// The next page has the events before this position; `None` at the genesis.
+    /// The position before which the next, older page starts, or `None` if this page reaches block 0.
     pub(super) next: Option<Position>,
 }
 
@@ -38,7 +41,8 @@ fn search(from: u64, to: u64, topics: Value) -> Value {
     jsonrpc::request("eth_getLogs", [filter])
 }
 
-/// The events before a position. `ask` posts a request or a batch to a member of the group.
+/// Fetches one page of the governance events before the position `before`, newest first. `ask` sends a JSON-RPC request
+/// or batch to a member of the group.
 pub(super) async fn excerpt<F>(ask: impl Fn(Value) -> F, before: Position) -> anyhow::Result<Excerpt>
 where
     F: Future<Output = anyhow::Result<Value>>,
@@ -62,7 +66,8 @@ where
             && let Ok(first) = serde_json::from_value::<alloy_primitives::U64>(answer["error"]["data"].clone())
             && first.to::<u64>() <= to
         {
-            // The next page then shows the node's words, which name the members that have the rest.
+            // Stop at the node's oldest block. The next page then shows the node's error, which names the members that
+            // have older blocks.
             oldest = first.to();
             continue;
         }
@@ -89,7 +94,8 @@ where
     Ok(found)
 }
 
-/// Reads one transaction that voted for each change. A change that cannot be read keeps its id for a name.
+/// Looks up the content of each change in `shown` by decoding one transaction that voted for it. Changes that cannot be
+/// decoded are omitted, and pages show their id instead.
 async fn requests<F>(ask: impl Fn(Value) -> F, shown: &[Record], height: u64) -> BTreeMap<ChangeId, ChangeRequest>
 where
     F: Future<Output = anyhow::Result<Value>>,

@@ -1,4 +1,5 @@
-//! The document around a page: the top bar, the heading, and the notices that hold for every page.
+//! Renders the HTML document around a page's content: the navigation bar, the heading, the global notices and the
+//! footer.
 
 mod symbols;
 pub(crate) mod troubles;
@@ -13,6 +14,7 @@ use crate::t;
 use crate::ui::{self, Tone};
 use crate::words::Language;
 
+/// The colour scheme that the user selected. `System` follows the browser's preference.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Theme {
     #[default]
@@ -37,17 +39,17 @@ impl Theme {
     }
 }
 
-/// The facts of a request that only the frame shows.
+/// The per-request state that the shared layout needs in addition to the page: the theme, and how fresh the status is.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Frame {
     pub theme: Theme,
     /// The status is an old one, and the nodes are being asked.
     pub is_loading: bool,
-    /// The last time that a node answered, if none does now.
+    /// The last time that any node responded. It is set only while none does.
     pub last_heard: Option<Timestamp>,
     /// The reason why the namespace cannot be read. The status is an old one then.
     pub failure: Option<String>,
-    /// The script takes only answers that name the same run.
+    /// The identifier of this server process. The browser script accepts only responses with the same identifier.
     pub run: String,
 }
 
@@ -222,7 +224,7 @@ fn gate(language: Language, head: &Markup, body: &Markup) -> Markup {
     html! { (DOCTYPE) html lang=(language.tag()) { (head) body { (symbols::all()) main.gate { h1 { "Althing" } (body) } } } }
 }
 
-/// The page that gives a browser its cookie, and sends it on.
+/// Renders the login page that is served with the session cookie and immediately redirects to `target`.
 pub(crate) fn entrance(language: Language, target: &str) -> Markup {
     let onward = html! { meta http-equiv="refresh" content={ "0;url=" (target) }; };
     let link = html! { a href=(target) { (t!(language, "Open the console", "打开控制台")) } };

@@ -1,10 +1,10 @@
-//! The icons, which each document defines once.
+//! The SVG icons, which each page defines once as symbols and then refers to by id.
 
 use maud::{Markup, html};
 
 const RING: &str = "M8 1.6a6.4 6.4 0 1 0 0 12.8A6.4 6.4 0 1 0 8 1.6Z";
 
-/// Each with the two parts of its path, on a square of 16.
+/// The icons, each as its name and the SVG paths of its outline and its detail, on a 16 × 16 grid.
 const SYMBOLS: [(&str, &str, &str); 10] = [
     ("good", RING, "M5.3 8.2l1.9 1.9 3.6-3.9"),
     ("info", RING, "M8 7.5v3.5M8 5v.1"),

@@ -1,4 +1,5 @@
-//! The states that any page can be in: loading, nodes that do not answer, a missing right, an error.
+//! Renders the notices and fallback pages that can appear at any URL: loading, unreachable nodes, missing permissions
+//! and errors.
 
 use althing_cli::status::{BridgeVerdict, Gap, NodeState, Platform, Unreachable};
 use axum::http::StatusCode;
@@ -10,7 +11,7 @@ use crate::page::{Page, Section};
 use crate::ui::{self, Tone};
 use crate::{findings, states, t, words};
 
-/// Nodes that a banner names. The page Network has all of them.
+/// The maximum number of unreachable nodes that a banner lists for each reason. The Network page shows all of them.
 const NAMED_MAX: usize = 8;
 
 pub(crate) fn loading(cx: &Context) -> Page {
@@ -29,7 +30,8 @@ pub(crate) fn not_found(cx: &Context) -> Page {
     Page::new(Section::Other, t!(cx, "Not found", "未找到"), body).status(StatusCode::NOT_FOUND)
 }
 
-/// The error of a change is a notice, because the next live update replaces the content.
+/// Builds the error page for a failed request. For a POST (`is_change`), the error goes into the notice area, because
+/// the next live update replaces the page's content.
 pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {
     let (title, advice) = if is_change {
         (
@@ -65,7 +67,7 @@ pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {
     }
 }
 
-/// The script shows it when it has lost the server.
+/// Renders the warning that the browser script shows when it has lost its connection to the server.
 pub(super) fn ended(cx: &Context) -> Markup {
     let advice = t!(
         cx,
@@ -134,7 +136,7 @@ fn deficits(cx: &Context) -> Markup {
     }
 }
 
-/// A line for each reason, with its nodes.
+/// Renders the unreachable nodes, grouped into one line for each cause.
 fn reasons(cx: &Context, silent: &[&NodeState]) -> Markup {
     let mut lines = std::collections::BTreeMap::<_, Vec<_>>::new();
     for node in silent {

@@ -1,4 +1,5 @@
-//! The drawing of agencies, nodes and groups. With many nodes it leaves out names and healthy lines, so that the faults stand out.
+//! Renders the SVG diagram of agencies, nodes, groups and their connections. In a large network it omits node names and
+//! healthy connections, so that faults stand out.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,28 +12,31 @@ use crate::context::Context;
 use crate::ui::Tone;
 use crate::{states, t};
 
-/// Up to so many nodes have their names beside them.
+/// The maximum number of nodes for which the diagram shows node names.
 const NAMED_MAX: usize = 20;
-/// Lines of one kind. More healthy ones are all left out; of more broken ones, the first are drawn.
+/// The maximum number of lines of one kind in the diagram. Above it, healthy lines are omitted entirely, and broken
+/// ones are limited to this number.
 const LINES_MAX: usize = 400;
 
+/// The size at which the network diagram is displayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Size {
-    /// With larger letters, and without a legend.
+    /// The compact diagram for the Overview page, with relatively larger text and no legend.
     Small,
     Large,
 }
 
-/// Pairs of nodes, by their positions in a list.
+/// The working and broken peer connections among a list of nodes, each as a pair of indices into that list.
 #[derive(Debug, Default)]
 pub(super) struct Links {
     pub up: Vec<(usize, usize)>,
-    /// The two are members of one group, and one of them reports that they are not connected.
+    /// The broken connections: pairs of nodes that share a group, but are reported as not connected.
     pub down: Vec<(usize, usize)>,
 }
 
 impl Links {
-    /// Nothing is known of two nodes that both give no report, such as two external ones.
+    /// Derives the connections among `nodes` from the peers that they report. A pair is omitted if neither node
+    /// reports, as with two external nodes.
     pub(super) fn among(nodes: &[&NodeState]) -> Self {
         let positions: BTreeMap<_, _> = nodes
             .iter()
@@ -76,7 +80,7 @@ fn by_agency<'a>(status: &'a NamespaceStatus, only: Option<&GroupState>) -> BTre
     agencies
 }
 
-/// The whole consortium, or one group.
+/// Renders the network diagram of the whole consortium, or of the group `only`.
 pub(crate) fn drawing(cx: &Context, only: Option<&GroupState>, size: Size) -> Markup {
     let agencies = by_agency(&cx.status, only);
     let ring = Ring::new(&agencies.values().map(Vec::len).collect::<Vec<_>>());
@@ -137,7 +141,7 @@ pub(crate) fn drawing(cx: &Context, only: Option<&GroupState>, size: Size) -> Ma
     }
 }
 
-/// The class of the line from a group to a node.
+/// Returns the CSS class of the line from a group to a node, which shows the node's role and health.
 fn spoke(cx: &Context, group: &GroupState, node: &NodeState, member: &MemberState) -> &'static str {
     let is_lost = states::node(cx, node).tone == Tone::Bad && states::member(cx, member).tone != Tone::Good;
     match member.role {
@@ -149,7 +153,8 @@ fn spoke(cx: &Context, group: &GroupState, node: &NodeState, member: &MemberStat
     }
 }
 
-/// Keeps the end of a name too, where numbers tell similar ones apart.
+/// Shortens a name to `letters` characters with an ellipsis. The last three are kept, because similar names often
+/// differ only in a trailing number.
 fn clipped(name: &str, letters: usize) -> String {
     let all: Vec<char> = name.chars().collect();
     if all.len() <= letters {
@@ -202,13 +207,13 @@ fn hub(cx: &Context, group: &GroupState, at: Point, radius: f64) -> Markup {
 fn dot(cx: &Context, node: &NodeState, at: Point, radius: f64, is_crowded: bool) -> Markup {
     let state = states::node(cx, node);
     html! {
-        // The table of nodes has the same links, and spares the keyboard hundreds of stops.
+        // In a crowded diagram, nodes are removed from the tab order. The table of nodes has the same links.
         a.dot.(state.tone.class()) href={ "/network/nodes/" (node.name) } transform={ "translate(" (at) ")" }
             tabindex=[is_crowded.then_some("-1")] translate="no" {
             title { (node.name) ": " (state.text) }
             circle r=(format!("{radius:.1}")) {}
             @if !is_crowded || state.tone != Tone::Good { (shape(state.tone, radius * 1.4, 0.0)) }
-            // On the side that no line comes from.
+            // Put the name on the side that faces away from the lines.
             @if !is_crowded { text y=(if at.y < -60.0 { -22 } else { 36 }) { (clipped(node.name.as_str(), 10)) } }
         }
     }

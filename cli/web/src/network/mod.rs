@@ -1,4 +1,4 @@
-//! The page Network, and those of a group and a node below it.
+//! The Network page, which shows all agencies, nodes and groups, and its subpages for a single group or node.
 
 mod drawing;
 mod group;
@@ -18,7 +18,8 @@ use crate::page::{Answer, Page, Section};
 use crate::ui::{self, Column, ROWS_MAX, Table, Tone};
 use crate::{states, t, words};
 
-/// With more members in all, only the pages of the groups show who signed.
+/// The maximum total number of group members for which the Network page shows the tables of block signers. Above it,
+/// only each group's own page does.
 const SIGNERS_MAX: usize = 30;
 
 pub(crate) fn route(cx: &Context) -> Answer {
@@ -31,7 +32,7 @@ pub(crate) fn route(cx: &Context) -> Answer {
     found.map_or(Answer::NotFound, Answer::from)
 }
 
-/// `3 of 4 live, 3 needed`.
+/// Returns a summary of a group's live sealers and its quorum, such as `3 of 4 live, 3 needed`.
 pub(crate) fn liveness(cx: &Context, group: &GroupState) -> String {
     let is_unknown = group.height.is_none() && (group.verdict != Verdict::Stalled || group.possible_voters > 0);
     let live = if is_unknown {

@@ -1,15 +1,17 @@
-//! The places of things in the drawing: agencies as sectors of a ring, their nodes on it, and groups inside. Pure geometry.
+//! Computes the geometry of the network diagram: agencies are sectors of a ring, their nodes lie on the ring, and
+//! groups lie inside it.
 
 use std::f64::consts::{PI, TAU};
 use std::fmt;
 
-/// The radius on which nodes lie, in a square from −350 to 350.
+/// The radius of the ring on which nodes lie, in SVG units. The diagram spans −350 to 350 on both axes.
 pub(super) const RADIUS: f64 = 262.0;
-/// Half the width of the agencies' band.
+/// Half the thickness of the ring of agencies, in SVG units.
 const BAND: f64 = 46.0;
-/// A crowded band has at most so many rows of nodes.
+/// The maximum number of concentric rows in which nodes are arranged on the ring.
 const ROWS_MAX: usize = 4;
 
+/// A point in SVG coordinates, relative to the centre of the diagram.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Point {
     pub x: f64,
@@ -17,7 +19,7 @@ pub(super) struct Point {
 }
 
 impl Point {
-    /// Clockwise from the top, in radians.
+    /// Creates a point from polar coordinates, with `angle` in radians clockwise from the top.
     pub(super) fn polar(radius: f64, angle: f64) -> Self {
         let x = radius * angle.sin();
         let y = -radius * angle.cos();
@@ -31,7 +33,7 @@ impl fmt::Display for Point {
     }
 }
 
-/// An agency's part of the ring.
+/// An agency's sector of the ring, between two angles in radians.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Sector {
     from: f64,
@@ -51,7 +53,8 @@ impl Sector {
         format!("M{a}A{outer} {outer} 0 {large} 1 {b}L{c}A{inner} {inner} 0 {large} 0 {d}Z")
     }
 
-    /// The arc outside it that its name follows, and that arc's length. In the lower half it runs backwards, or the name would hang.
+    /// Returns the SVG path of the arc along which the agency's name is written, and the arc's length. In the lower
+    /// half of the ring the arc is reversed, so that the name is not upside down.
     pub(super) fn baseline(self) -> (String, f64) {
         let (from, to, radius, sweep) = if f64::midpoint(self.from, self.to).cos() < -0.01 {
             (self.to, self.from, RADIUS + BAND + 30.0, 0)
@@ -66,16 +69,17 @@ impl Sector {
     }
 }
 
+/// The layout of the network diagram's ring: a sector for each agency and a position for each node.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Ring {
     pub sectors: Vec<Sector>,
-    /// The nodes of the first agency, then those of the second.
+    /// The positions of all nodes, ordered by agency.
     pub nodes: Vec<Point>,
     pub node_radius: f64,
 }
 
 impl Ring {
-    /// For agencies with so many nodes each. One without nodes takes the room of one.
+    /// Lays out the ring, given the number of nodes of each agency. An agency without nodes gets the space of one node.
     pub(super) fn new(agencies: &[usize]) -> Self {
         let rows = agencies.iter().sum::<usize>().div_ceil(64).clamp(1, ROWS_MAX);
         let columns = |nodes: &usize| nodes.div_ceil(rows).max(1);
@@ -102,7 +106,8 @@ impl Ring {
     }
 }
 
-/// The places and the radius of groups, given their members' places. They keep the members' order around the ring, so few lines cross.
+/// Computes the centres and the common radius of the groups' circles, given the positions of each group's members.
+/// Groups are ordered like their members around the ring, so that few lines cross.
 pub(super) fn hubs(groups: &[Vec<Point>]) -> (Vec<Point>, f64) {
     if groups.len() == 1 {
         return (vec![Point::default()], 56.0);

@@ -1,4 +1,4 @@
-//! The members of a group, with their parts in its last blocks.
+//! Renders the table of a group's members, which shows who proposed and signed each recent block.
 
 use std::fmt::Write;
 
@@ -12,7 +12,7 @@ use crate::recent::{BLOCKS, Recent};
 use crate::ui::{self, Column, Table, Tone};
 use crate::{states, t, words};
 
-/// The marks, each from the top left corner of a square of ten.
+/// The SVG path of the symbol for a block that a node proposed, relative to the top left corner of a 10 × 10 cell.
 const LED: &str = "m5 0l5 5-5 5-5-5z";
 const SIGNED: &str = "m1.5 1.5h7v7h-7z";
 const MISSED: &str = "m3 3h4v4h-4z";
@@ -82,7 +82,7 @@ pub(super) fn card(cx: &Context, group: &GroupState, title: &Markup) -> Markup {
     ui::card_with(&format!("signers-{}", group.id), title, aside, body)
 }
 
-/// The role on the chain, and that of the manifests if it differs.
+/// Renders a member's role on the chain, with a warning badge if the manifests declare a different role.
 pub(super) fn role(cx: &Context, member: &MemberState) -> Markup {
     let declared = member.declared_role.map(|role| match role {
         Role::Sealer => ChainRole::Sealer,
@@ -105,12 +105,13 @@ pub(super) fn role(cx: &Context, member: &MemberState) -> Markup {
 pub(super) fn height(member: &MemberState) -> Markup {
     html! {
         (member.height.map_or_else(|| "?".to_owned(), words::number))
-        // One block behind is the usual state between two looks.
+        // A lag of one block is normal between two polls, so it is not shown.
         @if let Some(lag @ 2..) = member.lag { " " span.toned.warning { "−" (words::number(lag)) } }
     }
 }
 
-/// A mark for each block, the newest at the right, and the share of those it could sign that it did.
+/// Renders one symbol for each recent block, newest on the right, showing whether the node `id` proposed, signed or
+/// missed it. Also returns the percentage that it signed of the blocks for which it was a sealer.
 fn strip(cx: &Context, recent: &Recent, id: Option<&NodeId>) -> (Markup, String) {
     let [mut led, mut signed, mut missed, mut no_part] = [const { String::new() }; 4];
     let mut asked = 0;

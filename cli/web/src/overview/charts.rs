@@ -1,4 +1,4 @@
-//! Small bar charts of a group's last minutes and blocks.
+//! Renders the small bar charts of a group's recent transaction rate and block times.
 
 use std::fmt::Write;
 
@@ -8,15 +8,15 @@ use crate::context::Context;
 use crate::recent::{BLOCKS, Recent, SECONDS};
 use crate::{t, words};
 
-/// Seconds of one bar.
+/// The number of seconds that one bar of the transaction rate chart covers.
 const STEP: i64 = 2;
-/// Seconds whose mean is the figure above the chart.
+/// The number of seconds over which the current transaction rate, shown above the chart, is averaged.
 const MEAN_OF: i64 = 10;
 const HEIGHT: f64 = 50.0;
 
 pub(super) fn rate(cx: &Context, recent: &Recent) -> Markup {
     let now = cx.now.as_second();
-    // Bars begin at fixed seconds, so that only the last one changes from look to look.
+    // Align the bars to fixed times, so that only the last one changes between refreshes.
     let last = now - now.rem_euclid(STEP);
     let bars = (0..SECONDS / STEP)
         .rev()
@@ -50,7 +50,7 @@ pub(super) fn block_times(cx: &Context, recent: &Recent) -> Markup {
     sorted.sort_unstable();
     let median = sorted.get(sorted.len() / 2).copied();
     let longest = sorted.last().copied().unwrap_or_default();
-    // An idle group makes no blocks, and one such pause would flatten all other bars.
+    // Cap the scale, because an idle group makes no blocks and one long pause would flatten all other bars.
     let top = longest.min(median.unwrap_or_default().max(1).saturating_mul(3));
     let mut bars = vec![None; (BLOCKS - 1).saturating_sub(intervals.len())];
     bars.extend(intervals.iter().map(|it| Some(*it as f64)));
@@ -87,7 +87,8 @@ fn length(cx: &Context, milliseconds: i64) -> String {
     }
 }
 
-/// Each bar has a stub, so that zero and unknown (`None`) still show the chart's extent. Bars above `top` are cut.
+/// Renders a bar chart with a label, a headline value and two captions. Values above `top` are clipped. Zero and
+/// unknown (`None`) values get a stub, so that the chart's extent stays visible.
 fn chart(label: &str, value: &str, bars: &[Option<f64>], top: f64, [left, right]: &[String; 2]) -> Markup {
     let mut filled = String::new();
     let mut stubs = String::new();

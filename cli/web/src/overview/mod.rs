@@ -1,4 +1,5 @@
-//! The first page: the verdicts, the changes that wait for a vote, and the findings with their commands.
+//! The Overview page, which is the home page. It shows the health of each group, the changes that await the user's
+//! vote, and the problems found, with commands that fix them.
 
 mod charts;
 
@@ -13,7 +14,7 @@ use crate::recent::Recent;
 use crate::ui::{self, Tone};
 use crate::{bridges, certificates, change, findings, network, states, t, words};
 
-/// Changes that are listed here. The page Approvals has all of them.
+/// The maximum number of pending changes that the Overview page lists. The Approvals page shows all of them.
 const WAITING_MAX: usize = 4;
 
 pub(crate) fn page(cx: &Context) -> Page {
@@ -140,7 +141,8 @@ fn no_groups(cx: &Context) -> Markup {
 }
 
 fn wrong(cx: &Context) -> Markup {
-    // The other gaps are missing rights, which the pages that need them name. Unreadable manifests are a finding.
+    // Missing Kubernetes permissions are reported on the pages that need them, and unreadable manifests already appear
+    // as a finding.
     let is_fault = |gap: &&Gap| {
         !matches!(
             gap,

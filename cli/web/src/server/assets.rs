@@ -1,4 +1,4 @@
-//! The files that are compiled into the program.
+//! The static assets (styles, script and icon) that are embedded in the executable.
 
 const STYLES: &str = concat!(
     include_str!("../../assets/console.css"),
@@ -12,7 +12,7 @@ const SCRIPT: &str = concat!(
     include_str!("../../assets/wallet.js"),
 );
 
-/// The media type and the content of `/assets/<name>`.
+/// Returns the media type and content of `/assets/<name>`, or `None` if there is no such asset.
 pub(super) fn find(name: &str) -> Option<(&'static str, &'static str)> {
     Some(match name {
         "console.css" => ("text/css; charset=utf-8", STYLES),

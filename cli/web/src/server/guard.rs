@@ -1,39 +1,44 @@
-//! Decides from the head of a request whether it may read or change (ADR 0082). Pure, but for making the keys.
+//! Authenticates requests, and decides from their method and headers whether they may read or make changes (ADR 0082).
 //!
-//! Every page in the browser can send requests here, and a page from another port of this host even sends our cookie. That port's
-//! server receives the cookie too. So the cookie only reads, and a change needs the key, which the script keeps for this origin alone.
+//! Any page in the user's browser can send requests to this server. Cookies are not separated by port, so a page from
+//! another port of this host even sends the session cookie, and that port's server receives it. The cookie therefore
+//! grants only read access. A change also needs the access key, which the script stores where only this origin can read
+//! it.
 
 use axum::http::header::{COOKIE, HOST, ORIGIN};
 use axum::http::{HeaderMap, Method, StatusCode};
 use subtle::ConstantTimeEq;
 
-/// The header that carries the key of a change.
+/// The HTTP header in which a POST request must carry the access key.
 const KEY_HEADER: &str = "althing-key";
 
-/// The secrets of one run.
+/// The random secrets that the server generates at each start to authenticate the browser.
 pub(super) struct Keys {
-    /// In the printed address.
+    /// The access key, which is part of the URL printed at start-up. It logs a browser in and authorises changes.
     pub key: String,
-    /// In every page and event, and in no request. By it the script tells this run from whoever has the port afterwards.
+    /// A secret that identifies this server process. It is sent in every page and event but never in a request, so the
+    /// script can detect that another process has taken over the port.
     pub run: String,
     cookie: String,
-    /// It has the port, so that two consoles do not replace each other's cookie.
+    /// The name of the session cookie. It includes the port, so that two consoles do not overwrite each other's cookie.
     cookie_name: String,
 }
 
+/// The level of access that a request is granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Admission {
-    /// It has the key in its address, and gets the cookie.
+    /// The request has the access key in its URL, so the response sets the session cookie.
     Enter,
     Read,
     Change,
-    /// It has no cookie, and gets only the assets.
+    /// The request has no valid session cookie, and may fetch only static assets.
     Stranger,
 }
 
+/// The reason why the server rejects a request before routing it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
-    /// A name that somebody else has pointed at this machine.
+    /// The `Host` header names neither `127.0.0.1` nor `localhost`, as in a DNS rebinding attack.
     Host,
     Origin,
     Key,
@@ -66,7 +71,7 @@ impl Keys {
         })
     }
 
-    /// The value of `Set-Cookie`.
+    /// Returns the value of the `Set-Cookie` header that installs the session cookie.
     pub(super) fn set_cookie(&self) -> String {
         format!(
             "{}={}; Path=/; HttpOnly; SameSite=Strict",
@@ -74,9 +79,10 @@ impl Keys {
         )
     }
 
-    /// `key` is that field of the request's address.
+    /// Checks a request's host, origin, cookie and access key, and returns the access that it is granted. `key` is the
+    /// URL's query parameter of that name.
     pub(super) fn admit(&self, method: &Method, headers: &HeaderMap, key: Option<&str>) -> Result<Admission, Refusal> {
-        // Any port, for a tunnel such as `ssh -L`.
+        // Accept any port in `Host`, so that tunnels such as `ssh -L` work.
         let host = header(headers, HOST.as_str()).unwrap_or_default();
         let (name, port) = host.split_once(':').unwrap_or((host, "80"));
         if !["127.0.0.1", "localhost"].contains(&name) || port.parse::<u16>().is_err() {
@@ -86,7 +92,8 @@ impl Keys {
         if origin.is_some_and(|origin| *origin != format!("http://{host}")) {
             return Err(Refusal::Origin);
         }
-        // A terminal inside a browser opens the printed address as a link from another site.
+        // This precedes the `Sec-Fetch-Site` check, because a browser-based terminal opens the printed URL as a
+        // cross-site link.
         if method == Method::GET && key.is_some_and(|key| same(key, &self.key)) {
             return Ok(Admission::Enter);
         }
@@ -114,7 +121,8 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     headers.get(name)?.to_str().ok()
 }
 
-/// Every cookie of that name. Other ports can set any cookie, also one of our name or one that is no text.
+/// Returns the values of all cookies called `name`. Servers on other ports of this host can set arbitrary cookies, so
+/// duplicates and invalid UTF-8 must be tolerated.
 pub(super) fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
     let lines = headers.get_all(COOKIE).into_iter();
     let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));

@@ -1,4 +1,7 @@
-//! The listener on loopback. All connections share one thread, which also bounds the processor time that pages can take.
+//! The web console's HTTP server, which listens only on loopback.
+//!
+//! `guard` authenticates requests, `respond` routes them, `watch` polls the namespace's status, and `assets` holds the
+//! static files. All connections share one thread, which also bounds the CPU time that pages can use.
 
 mod assets;
 mod guard;
@@ -30,11 +33,11 @@ use self::respond::Server;
 use self::watch::Watch;
 use crate::backend::Backend;
 
-/// Further connections wait in the kernel's queue.
+/// The maximum number of open connections. Further ones wait in the kernel's accept queue.
 const CONNECTIONS_MAX: usize = 256;
-/// A connection that sends no request for so long is closed.
+/// The time after which a connection that sends no request is closed.
 const IDLE: Duration = Duration::from_secs(20);
-/// Bytes of a request's head.
+/// The maximum size in bytes of a request's line and headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 
 /// Arguments of `web`.
@@ -48,8 +51,11 @@ pub struct WebArgs {
     no_open: bool,
 }
 
-/// Prints the address, with its key, as the only line of standard output. Then serves until the process is ended.
-/// `selectors` are the options, with their values, that chose the state directory or the cluster. Commands on pages repeat them.
+/// Runs the web console until the process ends. Its URL, including the access key, is the only line printed to standard
+/// output.
+///
+/// `selectors` are the command-line options, with their values, that selected the state directory or the cluster.
+/// Commands shown on pages repeat them.
 ///
 /// # Errors
 /// If the namespace cannot be read at the start, or the port is taken.
@@ -94,11 +100,12 @@ async fn converse(server: &Server, stream: TcpStream) {
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(IDLE);
     http.max_buf_size(HEAD_BYTES_MAX);
-    // An error is that of a client which has left or speaks no HTTP.
+    // An error only means that the client disconnected or did not speak HTTP.
     let _ = http.serve_connection(TokioIo::new(stream), service).await;
 }
 
-/// A page that only this user can read, and that leads to the address. Every user can read a browser's command line.
+/// Writes a temporary HTML file, readable only by this user, that redirects to `address`. This keeps the access key off
+/// the browser's command line, which all users can read.
 fn redirect_file(address: &str) -> std::io::Result<NamedTempFile> {
     let mut file = tempfile::Builder::new().prefix("althing-").suffix(".html").tempfile()?;
     write!(
@@ -108,7 +115,11 @@ fn redirect_file(address: &str) -> std::io::Result<NamedTempFile> {
     Ok(file)
 }
 
-/// Without a desktop, `xdg-open` would start a browser for the terminal. Failing is fine: the address is printed.
+/// Tries to open `address` in the user's browser, and returns the temporary redirect file, which the caller must keep
+/// alive.
+///
+/// Does nothing without a graphical desktop, where `xdg-open` would start a text browser. Failures are ignored, because
+/// the URL is also printed.
 fn open_browser(address: &str) -> Option<NamedTempFile> {
     let has_desktop = ["DISPLAY", "WAYLAND_DISPLAY"]
         .iter()
@@ -120,7 +131,7 @@ fn open_browser(address: &str) -> Option<NamedTempFile> {
     };
     let file = redirect_file(address).ok()?;
     let mut command = tokio::process::Command::new(program);
-    // In a process group of its own, or Ctrl-C would close the browser too.
+    // Use a separate process group, so that Ctrl-C does not close the browser too.
     command.arg(file.path()).process_group(0);
     let _ = command
         .stdin(Stdio::null())

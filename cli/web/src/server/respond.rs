@@ -1,4 +1,5 @@
-//! From a request to its response: admission, preferences, the route, and the headers of every answer.
+//! Handles one HTTP request: authenticates it, applies the language and theme preferences, calls the route, and adds
+//! the security headers.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -28,13 +29,13 @@ use crate::page::Answer;
 use crate::words::Language;
 use crate::{routes, t};
 
-/// Streams of events at one time, and also pages that are being made.
+/// The maximum number of concurrent event streams and, separately, of pages being rendered.
 const READERS_MAX: usize = 64;
-/// Bytes of a posted form.
+/// The maximum size in bytes of a posted form.
 const FORM_BYTES_MAX: usize = 64 << 10;
 /// A page that has no current status after so long says that the nodes are being asked.
 const LOADING_AFTER: Duration = Duration::from_secs(2);
-/// The time for one route. A vote waits half a minute for its block.
+/// The timeout for handling one request. It allows for a vote, which waits up to about half a minute for its block.
 const ROUTE_TIME_MAX: Duration = Duration::from_secs(60);
 
 const HEADERS: [(&str, &str); 6] = [
@@ -51,6 +52,7 @@ const HEADERS: [(&str, &str); 6] = [
     ("cache-control", "no-store"),
 ];
 
+/// The state that all HTTP requests share: secrets, the latest status, access to nodes, caches and concurrency limits.
 pub(super) struct Server {
     keys: Keys,
     watch: Arc<Watch>,
@@ -93,7 +95,8 @@ impl Server {
         let form = match admission {
             Admission::Stranger => return Err(Refusal::Key),
             Admission::Enter => {
-                // After a redirect, a browser that came from another site would hold the cookie back.
+                // Respond with a page instead of an HTTP redirect, after which a browser that came from another site
+                // would withhold the `SameSite=Strict` cookie.
                 let target = format!("{}#key={}", address.with("key", None), self.keys.key);
                 let page = layout::entrance(language(&head.headers), &target);
                 return Ok(([(SET_COOKIE, self.keys.set_cookie())], Html(page.0)).into_response());
@@ -113,7 +116,9 @@ impl Server {
         Ok(self.page(&head.headers, address, form).await)
     }
 
-    /// An event at once, for changes since the page was made, and then one for each change. They carry only the name of this run.
+    /// Opens the stream of server-sent events that tells a page to refresh. One event is sent immediately, to cover
+    /// changes since the page was rendered, and then one for each status change. Events carry only the identifier of
+    /// this server process.
     fn events(&self) -> Result<Response, Refusal> {
         let permit = Arc::clone(&self.streams)
             .try_acquire_owned()
@@ -177,7 +182,8 @@ fn language(headers: &HeaderMap) -> Language {
     preferences.find_map(Language::first_of).unwrap_or_default()
 }
 
-/// Moves a choice of language or theme from the address into a cookie.
+/// If the URL has a `lang` or `theme` parameter, returns a redirect that stores the choice in a cookie and removes the
+/// parameter.
 fn remember(address: &Address) -> Option<Response> {
     let field = |name| address.query.get(name);
     let language = field("lang").and_then(Language::first_of).map(|it| ("lang", it.tag()));
@@ -188,7 +194,7 @@ fn remember(address: &Address) -> Option<Response> {
     Some((StatusCode::SEE_OTHER, headers).into_response())
 }
 
-/// A page that tells nothing about the consortium.
+/// Builds the error response for a rejected request. It reveals nothing about the consortium.
 fn refuse(cx: Language, refusal: Refusal) -> Response {
     let reopen = t!(
         cx,

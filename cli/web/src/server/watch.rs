@@ -1,4 +1,7 @@
-//! The one loop that looks at the namespace while anybody reads, whatever the number of tabs.
+//! Polls the namespace's status and publishes it to all pages.
+//!
+//! A single loop serves any number of browser tabs. It pauses when nobody has used the status for a while, and resumes
+//! with the next request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,11 +21,12 @@ use crate::recent::Recent;
 
 /// The least time from one refresh to the next.
 const PERIOD: Duration = Duration::from_millis(500);
-/// Pages are told of a change at least so often, because their charts and ages move with the clock.
+/// The interval after which pages are refreshed even if the status is unchanged, because their charts and relative
+/// times depend on the clock.
 const TICK: Duration = Duration::from_secs(5);
 /// Pages are told of a failure when a refresh takes longer. It exceeds [`TICK`], so the late result is always published.
 const LATE: Duration = Duration::from_secs(8);
-/// The loop rests when it has had no reader for so long.
+/// How long polling continues after the last request or subscriber, before it pauses.
 const LINGER: Duration = Duration::from_secs(10);
 
 /// The result of the last refresh.
@@ -34,10 +38,11 @@ pub(super) struct LatestStatus {
     pub last_heard: Option<Timestamp>,
     /// The reason why the namespace could not be read. `status` is an earlier one then.
     pub failure: Option<String>,
-    /// False while the loop rests.
+    /// Whether polling is active. If `false`, the status may be arbitrarily old.
     pub is_current: bool,
 }
 
+/// Polls the namespace's status on demand, and broadcasts the latest result to its subscribers.
 #[derive(Debug)]
 pub(super) struct Watch {
     latest: watch::Sender<LatestStatus>,
@@ -59,7 +64,7 @@ impl Watch {
         }
     }
 
-    /// The loop runs as long as the receiver lives.
+    /// Subscribes to status updates. Polling resumes if it was paused, and continues as long as the receiver exists.
     pub(super) fn subscribe(&self) -> watch::Receiver<LatestStatus> {
         self.wanted.notify_one();
         self.latest.subscribe()

@@ -1,4 +1,5 @@
-//! Makes a command act on the consortium that the console shows. Pure.
+//! Adds options to the commands that pages suggest, so that they act on the same state directory or cluster, and the
+//! same namespace, as the web console.
 
 use althing_cli::status::Platform;
 

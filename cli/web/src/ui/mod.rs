@@ -1,6 +1,8 @@
-//! The parts that pages are made of. `assets/console.css` has their looks, and lists the classes for layout at its top.
+//! The HTML components from which pages are built. `assets/console.css` styles them, and lists the layout classes at
+//! its top.
 //!
-//! The content policy forbids `style` attributes and inline scripts. Text of others goes through maud's escaping, never through `PreEscaped`.
+//! The Content Security Policy forbids `style` attributes and inline scripts. Untrusted text must go through maud's
+//! escaping, never through `PreEscaped`.
 
 mod aim;
 mod table;
@@ -14,7 +16,8 @@ pub use values::{ago, copy, date, foreign, hash, name, short, time};
 use crate::context::Context;
 use crate::t;
 
-/// How a state is to be taken. Each has a shape of its own, since colour is never the only sign.
+/// The severity of a status or message, which selects its colour and icon. Each tone has a distinct icon, so that
+/// colour is never the only cue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
     Neutral,
@@ -26,7 +29,7 @@ pub enum Tone {
 }
 
 impl Tone {
-    /// The class that sets the variables `--tone` and `--tint`.
+    /// Returns the CSS class that sets the colour variables `--tone` and `--tint`.
     pub const fn class(self) -> &'static str {
         match self {
             Self::Neutral => "neutral",
@@ -38,28 +41,28 @@ impl Tone {
         }
     }
 
-    /// The reference to its shape among the symbols of the layout.
+    /// Returns the fragment URL of this tone's icon among the page's SVG symbols, such as `#i-good`.
     pub fn symbol(self) -> String {
         format!("#i-{}", self.class())
     }
 }
 
-/// The shape of a tone. It is hidden from screen readers, so words must stand beside it.
+/// Renders the icon of a tone. Screen readers skip it, so it must be accompanied by text.
 pub fn icon(tone: Tone) -> Markup {
     html! { svg.icon.(tone.class()) aria-hidden="true" { use href=(tone.symbol()) {} } }
 }
 
-/// A word or two on a tinted ground, with the shape of the tone unless that is neutral or informing.
+/// Renders a short label on a coloured background, with an icon unless the tone is `Neutral` or `Info`.
 pub fn badge(tone: Tone, text: impl Render) -> Markup {
     html! { span.badge.(tone.class()) { @if tone > Tone::Info { (icon(tone)) } (text) } }
 }
 
-/// A panel under an `h2`. Live updates recognise it by its `id`.
+/// Renders a panel with an `h2` title. Live updates identify the panel by its `id`.
 pub fn card(id: &str, title: impl Render, body: Markup) -> Markup {
     card_with(id, title, html! {}, body)
 }
 
-/// The same with a link, a badge or a remark at the right of its title.
+/// Renders a panel with an `h2` title, and with `aside` (such as a link or a badge) to the right of the title.
 pub fn card_with(id: &str, title: impl Render, aside: Markup, body: Markup) -> Markup {
     html! {
         section.card id=(id) {
@@ -69,38 +72,40 @@ pub fn card_with(id: &str, title: impl Render, aside: Markup, body: Markup) -> M
     }
 }
 
-/// Labels beside their values.
+/// Renders pairs of label and value as a description list.
 pub fn facts(rows: impl IntoIterator<Item = (String, Markup)>) -> Markup {
     html! { dl.facts { @for (label, value) in rows { div { dt { (label) } dd { (value) } } } } }
 }
 
-/// A large figure between its label and a remark. Several go into a `div.figures`.
+/// Renders a summary tile: a large value between its label and a remark. Put several into a `div.figures`.
 pub fn figure(label: impl Render, value: impl Render, remark: impl Render) -> Markup {
     html! { div.figure { span.label { (label) } span.value { (value) } span.remark { (remark) } } }
 }
 
-/// A tinted message: a warning, an error with its remedy, a missing right, the result of a vote.
+/// Renders a coloured message box with an icon and a title, for example for a warning, an error or the result of a
+/// vote.
 pub fn callout(tone: Tone, title: impl Render, body: Markup) -> Markup {
     html! { div.callout.(tone.class()) { (icon(tone)) div { strong { (title) } (body) } } }
 }
 
-/// Stands for a list that has nothing. `help` says how to fill it, usually with a [`command`].
+/// Renders the placeholder for an empty list. `help` explains how to add entries, usually with a [`command`].
 pub fn empty(title: impl Render, help: Markup) -> Markup {
     html! { div.empty { (icon(Tone::Neutral)) strong { (title) } (help) } }
 }
 
-/// A line to type, with a button that copies it. It gets the options that make it act on this consortium.
+/// Renders a shell command with a copy button, after adding the options that make it act on the displayed namespace.
 pub fn command(cx: &Context, line: &str) -> Markup {
     let line = aim::aimed(cx.status.platform, cx.status.namespace.as_str(), &cx.selectors, line);
     html! { div.command { code translate="no" { (line) } (copy(cx, &line)) } }
 }
 
-/// Several lines, such as YAML or hexadecimal data, with a button that copies them.
+/// Renders preformatted text, such as YAML or hex data, with a copy button.
 pub fn listing(cx: &Context, text: &str) -> Markup {
     html! { div.listing { pre translate="no" { (text) } (copy(cx, text)) } }
 }
 
-/// Links to the variants of a page, each with its address and whether it is the one shown.
+/// Renders a tab bar. Each link is given as its text, its URL and whether it is the current tab. `label` names the bar
+/// for screen readers.
 pub fn tabs(label: &str, links: impl IntoIterator<Item = (Markup, String, bool)>) -> Markup {
     html! {
         nav.tabs aria-label=(label) {
@@ -109,7 +114,7 @@ pub fn tabs(label: &str, links: impl IntoIterator<Item = (Markup, String, bool)>
     }
 }
 
-/// Links to the rows before and after those shown.
+/// Renders "Previous" and "Next" buttons for the URLs that are given.
 pub fn pager(cx: &Context, previous: Option<String>, next: Option<String>) -> Markup {
     html! {
         @if previous.is_some() || next.is_some() {
@@ -121,7 +126,8 @@ pub fn pager(cx: &Context, previous: Option<String>, next: Option<String>) -> Ma
     }
 }
 
-/// The rows of a long list that the field `from` of the address selects, and their [`pager`].
+/// Paginates a list. Returns up to `ROWS_MAX` rows starting at the URL parameter `from`, and the [`pager`] for the
+/// other pages.
 pub fn paged<'a, T>(cx: &Context, all: &'a [T]) -> (&'a [T], Markup) {
     let from = cx.address.query.parsed("from").unwrap_or(0).min(all.len());
     let to = (from + ROWS_MAX).min(all.len());
@@ -130,7 +136,8 @@ pub fn paged<'a, T>(cx: &Context, all: &'a [T]) -> (&'a [T], Markup) {
     (&all[from..to], pager(cx, previous, (to < all.len()).then(|| link(to))))
 }
 
-/// A bar of `all` segments of which `filled` have the tone, such as votes of those needed. Words must stand beside it.
+/// Renders a segmented progress bar that shows `filled` out of `all`, such as votes cast out of votes needed. Screen
+/// readers skip it, so it must be accompanied by text.
 pub fn meter(tone: Tone, filled: u64, all: u64) -> Markup {
     // Beyond a dozen, the gaps would be wider than the segments.
     let segments = all.clamp(1, 12);

@@ -1,8 +1,9 @@
-//! Tables. On a narrow screen each row becomes a block, in which every cell has the title of its column.
+//! Responsive HTML tables. On a narrow screen each row becomes a block, in which every cell is labelled with its
+//! column's title.
 
 use maud::{Markup, Render, html};
 
-/// Rows of one page.
+/// The maximum number of table or list rows shown on one page.
 pub const ROWS_MAX: usize = 50;
 
 /// The title and the alignment of a column.
@@ -13,20 +14,20 @@ pub struct Column {
 }
 
 impl Column {
-    /// Aligned at the left.
+    /// Creates a left-aligned column for text.
     pub fn text(title: String) -> Self {
         let is_number = false;
         Self { title, is_number }
     }
 
-    /// Aligned at the right.
+    /// Creates a right-aligned column for numbers.
     pub fn number(title: String) -> Self {
         let is_number = true;
         Self { title, is_number }
     }
 }
 
-/// Rendered with `(table)`. Directly in a card, it reaches from edge to edge.
+/// An HTML table, which maud renders with `(table)`. As a direct child of a card, it spans the card's full width.
 #[derive(Clone, Debug)]
 pub struct Table {
     columns: Vec<Column>,
@@ -34,6 +35,7 @@ pub struct Table {
 }
 
 impl Table {
+    /// Creates a table with the given columns and no rows.
     pub fn new(columns: impl Into<Vec<Column>>) -> Self {
         Self {
             columns: columns.into(),
@@ -41,11 +43,13 @@ impl Table {
         }
     }
 
-    /// `key` is unique in the table. It keeps the focus in its row when a live update puts others above it.
+    /// Appends a row. `key` must be unique in the table: live updates use it to keep the focus in the row when other
+    /// rows are inserted above it.
     pub fn row(&mut self, key: impl ToString, cells: impl Into<Vec<Markup>>) {
         self.rows.push((key.to_string(), cells.into()));
     }
 
+    /// Returns whether the table has no rows.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }

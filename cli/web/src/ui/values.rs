@@ -1,4 +1,4 @@
-//! Single values: names, hashes and times.
+//! HTML components for single values: names, hashes and times.
 
 use jiff::Timestamp;
 use maud::{Markup, Render, html};
@@ -6,17 +6,18 @@ use maud::{Markup, Render, html};
 use crate::context::Context;
 use crate::{t, words};
 
-/// A name that people chose, or a term of the code. It is the same in every language, and cannot turn the text around it.
+/// Renders a user-chosen name or an identifier. Browsers do not translate it, and it cannot change the text direction
+/// of its surroundings.
 pub fn name(text: impl Render) -> Markup {
     html! { bdi translate="no" { (text) } }
 }
 
-/// A sentence that a node, a library or Kubernetes wrote in English, marked as a quotation.
+/// Renders an untranslated English message from a node, a library or Kubernetes, styled as program output.
 pub fn foreign(text: impl Render) -> Markup {
     html! { samp lang="en" { (text) } }
 }
 
-/// The first eight and the last four digits of a hash, an address or a nodeID.
+/// Abbreviates a hash, address or nodeID to its first eight and last four hex digits.
 pub fn short(whole: &str) -> String {
     let head = if whole.starts_with("0x") { 10 } else { 8 };
     match (whole.get(..head), whole.get(whole.len().saturating_sub(4)..)) {
@@ -25,7 +26,8 @@ pub fn short(whole: &str) -> String {
     }
 }
 
-/// A long identifier by its name if it has one, else [`short`]. It is whole in the tooltip and to copy.
+/// Renders a hash, address or nodeID as the name `known_as` or else abbreviated, optionally linked to `href`. The
+/// tooltip and a copy button provide the full value.
 pub fn hash(cx: &Context, whole: &str, known_as: Option<&str>, href: Option<&str>) -> Markup {
     let text = match known_as {
         Some(known) => name(known),
@@ -39,22 +41,22 @@ pub fn hash(cx: &Context, whole: &str, known_as: Option<&str>, href: Option<&str
     }
 }
 
-/// A button that copies a text. Without scripts it is hidden.
+/// Renders a button that copies `text` to the clipboard. It is hidden if JavaScript is disabled.
 pub fn copy(cx: &Context, text: &str) -> Markup {
     html! { button.copy type="button" data-copy=(text) aria-label=(t!(cx, "Copy", "复制")) {} }
 }
 
-/// `2026-12-30 12:03:11`, in the time zone of this machine.
+/// Renders a date and time in this machine's time zone, such as `2026-12-30 12:03:11`.
 pub fn time(cx: &Context, at: Timestamp) -> Markup {
     html! { time datetime=(format!("{at:.3}")) { (cx.local(at, "%Y-%m-%d %H:%M:%S")) } }
 }
 
-/// `2026-12-30`.
+/// Renders a date in this machine's time zone, such as `2026-12-30`.
 pub fn date(cx: &Context, at: Timestamp) -> Markup {
     html! { time datetime=(format!("{at:.0}")) { (cx.local(at, "%Y-%m-%d")) } }
 }
 
-/// `12 seconds ago` or `in 28 days`, with the [`time`] in the tooltip.
+/// Renders a time relative to now, such as `12 seconds ago` or `in 28 days`, with the exact time in the tooltip.
 pub fn ago(cx: &Context, at: Timestamp) -> Markup {
     let seconds = at.as_second() - cx.now.as_second();
     let length = words::duration(cx.language, seconds.unsigned_abs());
