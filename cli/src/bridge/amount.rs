@@ -1,11 +1,16 @@
-//! Amounts in whole tokens.
+//! Converts token amounts between decimal text, such as `1.5`, and the token's smallest units.
 
 use alloy_primitives::U256;
 use althing_bridge::rpc::printable;
 use althing_bridge_types::Token;
 use anyhow::Context;
 
-/// Gives the token's smallest units. Nothing is rounded.
+/// Parses a decimal amount of tokens, such as `1.5`, into the smallest units of a token with `decimals` decimal places.
+///
+/// # Errors
+///
+/// Fails if the text is not a plain decimal number, overflows, or has too many decimal places. Amounts are never
+/// rounded.
 pub fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let width = usize::from(decimals);
@@ -17,7 +22,8 @@ pub fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
     })
 }
 
-/// Whole tokens, with every digit that is not a trailing zero.
+/// Formats an amount given in the token's smallest units as a decimal number of tokens, without rounding and without
+/// trailing zeros.
 pub fn number(amount: U256, decimals: u8) -> String {
     let width = usize::from(decimals) + 1;
     let digits = format!("{:0>width$}", amount.to_string());

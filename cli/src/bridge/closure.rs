@@ -1,4 +1,7 @@
-//! The reasons for which no transfer should begin. A side's contracts accept transfers without knowing whether they can arrive.
+//! Checks whether a bridge is closed to new transfers.
+//!
+//! The contracts on one chain accept a transfer without knowing whether it can be delivered on the other, so the
+//! commands make this check before they send any tokens.
 
 use althing_bridge::state::Bridge;
 use althing_bridge_types::Side;
@@ -6,11 +9,12 @@ use althing_bridge_types::Side;
 use super::context::BridgeContext;
 use crate::status::BridgeVerdict;
 
+/// The reason why no new transfer should be started over a bridge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Closure {
     Deficit,
     Paused,
-    /// Only this side is paused.
+    /// The contracts are paused on the given chain, but still accept transfers on the other.
     HalfPaused(Side),
     Stopped,
 }
@@ -20,13 +24,17 @@ impl Closure {
     pub(super) async fn find(context: &BridgeContext, bridge: &Bridge<'_>) -> anyhow::Result<Option<Self>> {
         let minted = bridge.amounts(Side::Home).await?.held;
         let locked = bridge.amounts(Side::Foreign).await?.held;
-        // A withdrawal that is paid between the two readings only looks like a deficit.
+        // Read the minted supply again, because a withdrawal that is paid between the first two reads looks like a
+        // deficit.
         let is_short = locked < minted && locked < bridge.amounts(Side::Home).await?.held;
         let paused = [bridge.settings.foreign.paused, bridge.settings.home.paused];
         Ok(Self::of(context.stop, is_short, paused))
     }
 
-    /// `paused` is the foreign chain's, then the group's.
+    /// Selects the most serious reason for closure, or `None` if the bridge is open.
+    ///
+    /// `stop` is the agents' verdict if they have stopped transfers. `is_short` means that fewer tokens are locked than
+    /// minted. `paused` holds the pause flags of the foreign chain and of the group, in that order.
     fn of(stop: Option<BridgeVerdict>, is_short: bool, paused: [bool; 2]) -> Option<Self> {
         if is_short || stop == Some(BridgeVerdict::Deficit) {
             return Some(Self::Deficit);
@@ -39,7 +47,7 @@ impl Closure {
         }
     }
 
-    /// The state of a side that is not paused itself.
+    /// Returns the label in the `state` row of `bridge status` for a chain whose own contracts are not paused.
     pub(super) const fn state(self) -> &'static str {
         match self {
             Self::Deficit => "deficit",

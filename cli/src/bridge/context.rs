@@ -1,4 +1,4 @@
-//! A Bridge of the namespace, and clients of its two chains.
+//! Finds the Bridge that a command refers to, and creates JSON-RPC clients for its two chains.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,6 +22,7 @@ use crate::backend::{Access, Backend};
 use crate::describe_error;
 use crate::status::{BridgeVerdict, NamespaceStatus};
 
+/// The options that select a Bridge and the endpoint of its foreign chain.
 #[derive(Debug, clap::Args)]
 pub(super) struct Choice {
     /// The name of the Bridge [default: the only one]
@@ -38,16 +39,18 @@ pub(super) struct Choice {
     foreign_url: Option<String>,
 }
 
-/// A backend waits only as long as suits `status`. All requests here may be repeated.
+/// The maximum number of attempts for each request to a node. The backend's timeout is short because it is chosen for
+/// `status`, and every request of the `bridge` commands is safe to repeat.
 const ATTEMPTS: usize = 3;
 
 pub(super) struct BridgeContext {
     pub declared: ValidatedBridge,
-    /// By agency, as far as they are known.
+    /// The accounts with which the bridge agents sign, by agency name. Agencies whose account is not known yet are
+    /// omitted.
     pub accounts: BTreeMap<String, Address>,
     pub clients: Sides<Client>,
     pub program: &'static str,
-    /// The verdict from the own agents' reports, if it is that no transfer would arrive.
+    /// The bridge's state as reported by this namespace's agents, if that state prevents the delivery of transfers.
     pub stop: Option<BridgeVerdict>,
 }
 
@@ -113,7 +116,8 @@ impl BridgeContext {
         })
     }
 
-    /// The declared settings, with the accounts of all signers.
+    /// Returns the settings in the Bridge's manifest, completed with each signer's account. Fails if an account is not
+    /// known yet.
     pub(super) fn settings(&self) -> anyhow::Result<Settings> {
         let signer = |agency: String| {
             let account = *self.accounts.get(&agency).with_context(|| {
@@ -131,7 +135,8 @@ impl BridgeContext {
         })
     }
 
-    /// Checks the contracts, so that no tokens go to an address that merely stands in a manifest.
+    /// Verifies the deployed contracts and returns a handle to them. The verification keeps tokens from being sent to
+    /// an arbitrary address that somebody put in a manifest.
     pub(super) async fn verified(&self) -> anyhow::Result<Bridge<'_>> {
         let name = &self.declared.name;
         let program = self.program;
@@ -153,7 +158,8 @@ impl BridgeContext {
     }
 }
 
-/// Asks the own members of a group, the most advanced first.
+/// Creates a JSON-RPC client for `group` that uses the responding nodes of this namespace, trying the most up-to-date
+/// member first. Fails if no node responds.
 async fn group_client(
     backend: &Arc<dyn Backend>,
     status: &NamespaceStatus,

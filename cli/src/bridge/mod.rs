@@ -1,4 +1,8 @@
-//! `bridge`: deploys a token bridge, and carries tokens over it. The commands ask the two chains, and need no agent's answer.
+//! The `bridge` commands, which deploy a token bridge and transfer tokens over it.
+//!
+//! A bridge locks an ERC-20 token on a foreign chain and mints a wrapped token on a group. Each signing agency runs an
+//! agent that signs and delivers the transfers. These commands talk to the two chains directly, so they also work when
+//! no agent responds.
 
 pub mod amount;
 mod closure;
@@ -23,6 +27,7 @@ use crate::backend::Backend;
 use crate::key_file;
 use crate::terminal::output::{self, Format};
 
+/// Arguments of the `bridge` command.
 #[derive(Debug, Args)]
 pub struct Options {
     #[command(flatten)]
@@ -63,7 +68,7 @@ enum Command {
 
 #[derive(Debug, Args)]
 struct TransferArgs {
-    /// In whole tokens, such as 1.5
+    /// The number of tokens to transfer, such as 1.5
     amount: String,
     /// The key of the account that has the tokens: PEM, a keystore or hex digits
     #[arg(long, value_name = "FILE")]
@@ -71,7 +76,7 @@ struct TransferArgs {
     /// The recipient on the other chain [default: the same account]
     #[arg(long, value_name = "ADDRESS", value_parser = recipient)]
     to: Option<Address>,
-    /// End as soon as the transfer has begun
+    /// Exit as soon as the transaction is in a block, without waiting for delivery
     #[arg(long)]
     no_wait: bool,
 }

@@ -1,4 +1,5 @@
-//! `bridge status`: the settings in force on both chains, and the signers.
+//! The `bridge status` command, which prints the current settings of the contracts on both chains and lists the
+//! signers.
 
 use alloy_primitives::{Address, U256};
 use althing_bridge::rpc::Block;

@@ -1,4 +1,4 @@
-//! Begins, follows and delivers transfers.
+//! Starts deposits and withdrawals, tracks their progress, and delivers signed transfers for `bridge deliver`.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -18,13 +18,14 @@ use crate::describe_error;
 use crate::terminal::output::{self, Format};
 use crate::terminal::progress::Progress;
 
-/// A final transfer that waits for longer may need a person.
+/// How long the command waits for the delivery of a finalised transfer before it prints troubleshooting advice and
+/// reads the bridge's settings again.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The transfers of one transaction.
+/// The current progress of the bridge transfers that one transaction started.
 struct Seen {
     transfers: Vec<Transfer>,
-    /// The blocks that must still become final.
+    /// The number of blocks that must still be finalised before the transaction is final; 0 once it is.
     blocks_due: u64,
 }
 

@@ -1,4 +1,8 @@
-//! Own objects → external ones, as their agencies signed them. Statuses hold everything but genesis documents. Pure.
+//! Builds the bundle that `bundle export` prints.
+//!
+//! Each of the namespace's own Agencies and Nodes becomes a manifest with `spec.external`, which holds the public facts
+//! that its agency signed. These facts come from the objects' statuses. Only the genesis documents are passed in
+//! separately. Apart from `write`, the module performs no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +17,14 @@ use super::args::ExportArgs;
 use super::facts::{external_agency, external_node, unknown_address};
 use crate::terminal::output::{self, Format};
 
-/// A bundle must never contain this text.
+/// The text by which a PEM private key is recognised. A bundle must never contain it.
 pub(crate) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 
-/// The canonical genesis documents.
+/// The canonical text of each group's genesis document, by group name.
 pub type GenesisDocuments = BTreeMap<GroupName, String>;
 
-/// The bound of the Agency's schema. A longer genesis document is left out: it only explains a difference, and the hash decides.
+/// The maximum size in bytes of a genesis document in a bundle, as set by the Agency's schema. A longer document is
+/// omitted, which is safe because agencies compare the hash and use the document only to explain a mismatch.
 const DOCUMENT_BYTES_MAX: usize = 65_536;
 
 /// Writes the bundle; false if `notes` list omissions.
@@ -91,7 +96,7 @@ fn own_agencies<'a>(
     own.filter(move |(name, _)| args.agencies.is_empty() || args.agencies.iter().any(|selected| selected == name))
 }
 
-/// Own nodes of the agencies that are asked for.
+/// Returns the non-external Nodes of the agencies that `args` selects for export.
 pub fn own_nodes<'a>(
     manifests: &'a NamespaceManifests,
     args: &'a ExportArgs,
@@ -100,7 +105,8 @@ pub fn own_nodes<'a>(
     own.filter(move |(_, node)| own_agencies(manifests, args).any(|(name, _)| name == node.spec.agency))
 }
 
-/// Whether an agency has, had from the beginning, or is to have a seat or a node in a group.
+/// Returns whether an agency takes part in a group: the genesis or `spec.agreed` gives it a committee seat or a member
+/// node, or one of its nodes is currently a member on the chain.
 pub(super) fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: &str) -> bool {
     let genesis = &group.spec.genesis;
     let agreed = group.spec.agreed.as_ref();
@@ -129,7 +135,8 @@ pub(super) fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: 
         })
 }
 
-/// The groups whose signed genesis goes along: those that are named, and with a reader all that it takes part in.
+/// Returns the groups whose signed genesis hashes are included in the export: those named with `--group`, and all in
+/// which the recipient named with `--for` takes part.
 pub fn signed_groups<'a>(
     manifests: &'a NamespaceManifests,
     args: &'a ExportArgs,
@@ -141,7 +148,8 @@ pub fn signed_groups<'a>(
     })
 }
 
-/// The manifests in order: agencies, their nodes, groups. Missing or unsigned facts are omitted with a note.
+/// Builds the manifests of the bundle, in the order Agencies, Nodes, Groups. Data that is missing or not yet signed is
+/// omitted, and explained in `notes`.
 pub fn documents(
     manifests: &NamespaceManifests,
     args: &ExportArgs,
@@ -191,7 +199,8 @@ pub fn documents(
     found
 }
 
-/// The genesis hashes that an agency signed for these readers.
+/// Returns the genesis hashes that `agency` has signed for the groups of this export. Adds a note for each group that
+/// it takes part in but has not signed yet.
 fn signed_genesis(
     manifests: &NamespaceManifests,
     args: &ExportArgs,
@@ -235,7 +244,8 @@ fn signed_requests(manifests: &NamespaceManifests, args: &ExportArgs, agency: &s
     groups.filter_map(|(_, group)| of_group(group)).collect()
 }
 
-/// A group with its genesis pinned by hash, and without desired changes or local settings.
+/// Returns a Group's spec for export, with the genesis hash filled in and without `spec.agreed` and `spec.local`.
+/// Returns `None` if the hash has not been computed yet.
 fn pinned(group: &Group) -> Option<Value> {
     let hash = group.status.as_ref()?.genesis_hash.clone()?;
     let mut spec = group.spec.clone();
@@ -245,7 +255,7 @@ fn pinned(group: &Group) -> Option<Value> {
     serde_json::to_value(spec).ok()
 }
 
-/// A manifest.
+/// Builds a complete manifest from a kind, a name and a spec, dropping the spec's null fields.
 pub(crate) fn document(kind: &str, name: &str, mut spec: Value) -> Value {
     without_nulls(&mut spec);
     json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec})

@@ -1,4 +1,5 @@
-//! The public facts of an own agency or node, checked against their attestation.
+//! Extracts the public facts of the namespace's own Agencies and Nodes from their statuses, and verifies the agency's
+//! signature (attestation) over them before they are exported.
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_operator::controller::Hold;
@@ -59,7 +60,8 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
     Ok(external)
 }
 
-/// The attested facts of a node.
+/// Returns the public facts of a node as signed by its agency. Fails if the node has no nodeID yet, or if the
+/// attestation is invalid.
 pub(super) fn external_node(
     manifests: &NamespaceManifests,
     name: &NodeName,
@@ -86,7 +88,7 @@ pub(super) fn describe_checkpoint(text: &str) -> Option<String> {
     Some(format!("block {} {}", checkpoint.height, checkpoint.hash))
 }
 
-/// Why a node has no address to give.
+/// Returns a message that explains why a node has no peer-to-peer address to export.
 pub(super) fn unknown_address(node: &Node) -> &'static str {
     match node.spec.p2p.as_ref().and_then(|p2p| p2p.service) {
         Some(ServiceType::NodePort) => "a NodePort has an address on every machine; say which in spec.p2p.advertise",

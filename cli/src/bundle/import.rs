@@ -31,19 +31,21 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
     Ok(ImportPlan { bundle, changes })
 }
 
-/// The reasons for which an import of Agencies and Nodes would be refused.
+/// Validates a bundle of Agencies and Nodes against the namespace `known`, and returns the error messages. An empty
+/// list means that the bundle can be imported.
 pub(crate) fn refusals(known: &NamespaceManifests, bundle: &Manifests, now: Timestamp) -> Vec<String> {
     let changes = diff(ImportContext { known, joins: &[], now }, bundle);
     changes.into_iter().flat_map(|change| change.refusals).collect()
 }
 
 impl ImportPlan {
-    /// Whether nothing of it is refused.
+    /// Returns whether every object of the bundle passed validation.
     pub fn is_accepted(&self) -> bool {
         self.changes.iter().all(|change| change.outcome != Outcome::Refused)
     }
 
-    /// The documents to write. Agencies come first, because nodes are validated against their certificates.
+    /// Returns the manifests of the added and changed objects. Agencies come first, because nodes are validated against
+    /// their certificates.
     pub fn documents_to_write(&self, namespace: &Namespace) -> Vec<Document> {
         let found = self.bundle.namespaces.get(namespace);
         found
@@ -52,7 +54,7 @@ impl ImportPlan {
             .collect()
     }
 
-    /// Prints the changes of an import; false if any is refused.
+    /// Prints the changes that the import would make. Returns `false` if any object is refused.
     pub fn print_diff(&self, output: Format) -> anyhow::Result<bool> {
         match output {
             Format::Json => output::json(&self.changes)?,
@@ -61,7 +63,8 @@ impl ImportPlan {
         Ok(self.is_accepted())
     }
 
-    /// Prints the changes and whether they were applied; false if any was refused.
+    /// Prints the changes and whether they were applied. Returns `false` if an object was refused, in which case
+    /// nothing was applied.
     pub fn print_result(&self, output: Format) -> anyhow::Result<bool> {
         let is_applied = self.is_accepted();
         match output {
@@ -88,7 +91,7 @@ fn summary(changes: &[Change]) -> String {
     texts.join(", ")
 }
 
-/// One object that is written.
+/// A manifest that an import writes to the namespace.
 pub struct Document {
     /// The API group, version, kind and plural.
     pub kind: ApiResource,
@@ -124,12 +127,12 @@ fn documents(bundle: &NamespaceManifests, changes: &[Change]) -> Vec<Document> {
 }
 
 impl Document {
-    /// `Kind/name`.
+    /// Returns the object's identifier in the form `Kind/name`.
     pub fn object(&self) -> String {
         format!("{}/{}", self.kind.kind, self.name)
     }
 
-    /// The first field in which the spec of an object differs from this one; none when they are the same.
+    /// Returns the first field in which `spec` differs from this manifest's spec, or `None` if they are equal.
     pub fn difference(&self, spec: &Value) -> Option<FieldChange> {
         differences(&fields(spec), &fields(&self.value["spec"]))
             .into_iter()

@@ -20,21 +20,25 @@ use super::read;
 use crate::terminal::output::{self, Format};
 use crate::terminal::wrap::{WIDTH, wrap};
 
-/// Columns of a label.
+/// The width in terminal columns of the report's label column, including its indentation.
 const MARGIN: usize = 16;
 
-/// One object of a bundle.
+/// The facts and problems that `bundle inspect` reports for one object of a bundle.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ObjectReport {
-    /// `Kind/name`.
+    /// The inspected object, written as `Kind/name`.
     object: String,
-    /// Label and value, in the order in which they are shown.
+    /// The lines of the report as pairs of label and value, in display order.
     facts: Vec<(&'static str, String)>,
     problems: Vec<String>,
 }
 
-/// Shows the bundle; false when something is wrong with it.
+/// Runs `bundle inspect`, which prints the contents of a bundle. Returns `false` if any object has a problem.
+///
+/// # Errors
+///
+/// Fails if the file cannot be read or is not a bundle.
 pub fn run(args: &InspectArgs, output: Format) -> anyhow::Result<bool> {
     // The parser requires a namespace, and any name will do.
     let namespace = Namespace::new("bundle").context("a namespace")?;
@@ -136,7 +140,10 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     report
 }
 
-/// Thirty digits, about 100 bits, over the facts that stay when a certificate is renewed. Digits can be read out in any language.
+/// Computes the 30-digit fingerprint (about 100 bits) that agencies compare by telephone to authenticate each other.
+///
+/// It covers the agency's name, public key and governance account, so it survives the renewal of a certificate. It uses
+/// digits because they can be read out in any language.
 pub(crate) fn phrase(agency: &str, key: Option<NodeId>, account: Option<&str>) -> String {
     let key = key.map(|key| key.to_string()).unwrap_or_default();
     let digest = keccak256(format!(

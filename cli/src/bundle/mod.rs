@@ -1,4 +1,8 @@
-//! Public facts as ordinary manifests, for the namespaces of other agencies: `althing bundle` and `kubectl althing bundle`.
+//! The `bundle` commands of `althing` and `kubectl althing`.
+//!
+//! A bundle is a file of ordinary manifests through which one agency gives another its public facts: certificates,
+//! governance accounts, nodeIDs, addresses and genesis hashes. In a bundle, the exporter's own Agencies and Nodes are
+//! marked as `external`. No private key is ever read or written.
 //!
 //! ```text
 //! manifests, statuses ─▶ export ─▶ FILE ─▶ read ─┬─▶ inspect

@@ -1,4 +1,4 @@
-//! A bundle's file → manifests, of nothing but Althing's kinds.
+//! Reads a bundle file into manifests, accepting only Althing's own kinds.
 
 use std::io::Read;
 use std::path::Path;
@@ -10,10 +10,13 @@ use serde_json::Value;
 
 use super::export::PRIVATE_KEY_MARKER;
 
-/// The bundle in a file; `-` is standard input. Documents that name no namespace are of the one that is given.
+/// Reads the bundle in `file`, or from standard input if `file` is `-`. Documents without a namespace are assigned to
+/// `namespace`.
 ///
 /// # Errors
-/// A file that cannot be read, that holds a private key, or that is no list of manifests; each mistake with its document.
+///
+/// Fails if the file cannot be read, is empty, contains a private key or a Secret, or has invalid manifests. The error
+/// names the document of each mistake.
 pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manifests> {
     let name = file.display().to_string();
     let text = match name.as_str() {
@@ -30,7 +33,8 @@ pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manif
     manifests(&name, text, namespace)
 }
 
-/// As [`bundle`], of a text.
+/// Parses the text of a bundle, rejecting private keys and Secrets. `name` identifies the file in error messages, and
+/// `namespace` applies to documents that have none.
 pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyhow::Result<Manifests> {
     ensure!(
         !text.contains(PRIVATE_KEY_MARKER),
@@ -44,7 +48,7 @@ pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyh
         Ok(manifests) => manifests,
         Err(errors) => {
             let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
-            // A field is never skipped: it may be part of a signed statement.
+            // Unknown fields are errors and are never skipped, because they may be part of a signed statement.
             bail!(
                 "{}\nif a newer Althing than {} has exported this bundle, upgrade first",
                 lines.join("\n"),

@@ -1,4 +1,5 @@
-//! Accounts that sign, and their key files. No error repeats a file's content.
+//! The accounts with which the console signs transactions, and their key files. Error messages never include a key
+//! file's contents.
 
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::DirBuilderExt;
@@ -16,11 +17,14 @@ use anyhow::Context;
 
 use crate::{key_file, paths};
 
-/// Beside the state of `althing up`, so that `althing down --delete` keeps the keys.
+/// The folder of stored account keys, relative to the user's state home. It is outside the state directory of `althing
+/// up`, so that `althing down --delete` keeps the keys.
 const FOLDER: &str = "althing-console/accounts";
-/// Nominal: the group's limit for each transaction applies.
+/// The gas limit written into the console's transactions. The value is nominal, because the group's own per-transaction
+/// limit applies.
 const GAS: u64 = 30_000_000;
 
+/// An account together with its private key, which the console uses to sign transactions.
 #[derive(Debug)]
 pub(super) struct Account {
     pub address: Address,
@@ -41,13 +45,14 @@ impl Account {
         Self::new(key?)
     }
 
-    /// Reads a key file of either edition, and asks for its passphrase if it has one.
+    /// Loads an account from a secp256k1 or SM2 key file, asking for the passphrase if the file is encrypted.
     pub(super) fn load(file: &Path) -> anyhow::Result<Self> {
         let read = || Self::new(key_file::read(KeyPurpose::Account, file)?);
         read().with_context(|| format!("read the account's key in {}", file.display()))
     }
 
-    /// Writes a new file that only its owner can read: `file`, or else one among the stored accounts.
+    /// Saves the private key to a new file that only its owner can read, and returns the path. Without `file`, the key
+    /// goes into the folder of stored accounts.
     pub(super) fn save(&self, file: Option<&Path>) -> anyhow::Result<PathBuf> {
         let file = match file {
             Some(file) => file.to_owned(),
@@ -66,7 +71,8 @@ impl Account {
         self.key.kind().cryptography()
     }
 
-    /// Signs in FISCO's format. Unlike the operator's, the id is random: two equal payments at one height are two transactions.
+    /// Builds and signs a transaction in FISCO's format. Unlike the operator, the console chooses the transaction's
+    /// `randomid` at random, so that two identical payments at the same height are distinct transactions.
     pub(super) fn sign(&self, chain: ChainTarget, to: TxKind, input: Bytes) -> anyhow::Result<SignedTransaction> {
         let mut id = [0; 32];
         getrandom::fill(&mut id).context("get random bytes from the operating system")?;
@@ -103,12 +109,13 @@ fn folder(cryptography: Cryptography) -> anyhow::Result<PathBuf> {
     }))
 }
 
-/// The place of an account that `newAccount` made without a file's name.
+/// Returns the default path of an account's key file, which `newAccount` uses when no file name is given.
 pub(super) fn stored_file(cryptography: Cryptography, address: Address) -> anyhow::Result<PathBuf> {
     Ok(folder(cryptography)?.join(format!("{address:#x}.pem")))
 }
 
-/// The stored accounts of an edition, ascending. No key is read.
+/// Lists the addresses in the folder of stored accounts for `cryptography`, in ascending order. Only the file names are
+/// read.
 pub(super) fn stored(cryptography: Cryptography) -> Vec<Address> {
     let files = folder(cryptography).ok().and_then(|folder| fs::read_dir(folder).ok());
     let address = |file: fs::DirEntry| file.file_name().to_str()?.strip_suffix(".pem")?.parse().ok();

@@ -10,7 +10,7 @@ pub(super) struct Reply {
     pub answer: Answer,
     /// A hint for the user; not part of the answer.
     pub note: Option<String>,
-    /// Whether the answer is that it was not done.
+    /// Whether the answer reports a failure, so that the command counts as failed although it has output.
     pub is_refused: bool,
 }
 
@@ -27,45 +27,45 @@ impl From<Answer> for Reply {
 /// A command's result, by display format.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Answer {
-    /// JSON over several lines.
+    /// A value that is printed as indented, multi-line JSON.
     Json(Value),
-    /// A number, a text or a list of them on one line.
+    /// A number, a string or a list of them, printed on one line.
     Line(Value),
-    /// For people a text of our own making; for scripts a value.
+    /// Preformatted text for the terminal, and the value that `-o json` prints instead.
     Text(String, Value),
-    /// Permission grants, each with the name of the account's Agency.
+    /// Permission grants, each with the name of the Agency that owns the account, if any.
     Grants(Vec<(Grant, Option<String>)>),
-    /// A transaction that was carried out.
+    /// A transaction that was executed successfully.
     Sent(SentTransaction),
-    /// There is nothing to answer with, in words for people.
+    /// An empty result, with the message to show in its place.
     Nothing(&'static str),
 }
 
-/// A transaction in a block.
+/// A transaction that the console sent and that was included in a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SentTransaction {
     pub hash: String,
-    /// Where it is one vote of those that are needed.
+    /// The state of the vote, if the transaction voted for a change that still needs more votes.
     pub vote: Option<Tally>,
 }
 
-/// How far a vote has come.
+/// The progress of a committee vote on a change that has not passed yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Tally {
-    /// The identity of the change.
+    /// The identifier of the proposed change.
     pub change: String,
     /// Description of the proposed change.
     pub what: String,
-    /// Its consequences, if it passes.
+    /// A description of the consequences that the change has if it passes.
     pub effect: String,
-    /// The weight of the votes for it.
+    /// The total weight of the votes cast for the change so far.
     pub votes: u64,
-    /// The weight that it needs.
+    /// The total weight of votes that the change needs to pass.
     pub needed: u64,
     /// Committee members that voted for the change.
     pub voted: Vec<String>,
     /// Committee members that have not voted for it.
     pub missing: Vec<String>,
-    /// How it is looked at, and how others vote.
+    /// A hint that names the commands for viewing the change and voting on it.
     pub next: String,
 }

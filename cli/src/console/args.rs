@@ -1,4 +1,4 @@
-//! The command line of `console`, in both programs.
+//! The command-line arguments of `althing console` and `kubectl althing console`.
 
 use std::path::PathBuf;
 

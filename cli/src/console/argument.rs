@@ -1,33 +1,34 @@
-//! The typed value of a parameter.
+//! The parsed arguments of console commands.
 
 use althing_types::{Address, B256, GroupId, NodeId};
 use serde_json::{Value, json};
 
 use super::sql::Statement;
 
-/// A parameter that was given.
+/// One parsed argument of a console command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Argument {
-    /// A nodeID.
+    /// A node's identifier (nodeID), which is its public key.
     Node(NodeId),
-    /// An account or a contract.
+    /// The address of an account or a contract.
     Address(Address),
     Hash(B256),
     Number(u64),
     Group(GroupId),
-    /// Yes or no.
+    /// A flag, given as `true` or `false`.
     Boolean(bool),
-    /// A key, a value or a name.
+    /// Free text, such as a configuration key, a value or a name.
     Text(String),
-    /// A node that can be asked, by its name or its `IP:Port`.
+    /// The node to send a request to, given by its name or its `IP:Port`.
     EndPoint(String),
-    /// In place of an address: the contract that was deployed last.
+    /// The keyword `latest`, which stands for the address of the most recently deployed contract.
     Latest,
     Sql(Box<Statement>),
 }
 
 impl Argument {
-    /// As FISCO's RPC takes it.
+    /// Converts the argument to a parameter of FISCO's JSON-RPC, with numbers in hex. `Latest` and `Sql` have no such
+    /// form and become null.
     pub(crate) fn json(&self) -> Value {
         match self {
             Self::Node(node) => json!(node),
@@ -42,7 +43,7 @@ impl Argument {
     }
 }
 
-/// The texts among the arguments.
+/// Returns the values of all `Argument::Text` arguments, in order.
 pub(super) fn texts(arguments: &[Argument]) -> Vec<&str> {
     let texts = arguments.iter().filter_map(|argument| match argument {
         Argument::Text(text) => Some(text.as_str()),

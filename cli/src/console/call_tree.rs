@@ -1,16 +1,17 @@
-//! The answer of geth's call tracer as a tree for people.
+//! Renders a trace in the format of geth's `callTracer` as an indented tree for the terminal.
 
 use alloy_primitives::U256;
 use serde_json::Value;
 
 use super::escape::plain;
 
-/// Bytes of an input or output that are shown whole.
+/// The maximum number of bytes of a call's output that are shown; longer output is truncated.
 const DATA_BYTES_MAX: usize = 36;
-/// Bytes of revert data that are shown: a custom error of eight words, which the reader will want to decode.
+/// The maximum number of bytes of revert data that are shown. This fits a custom error of eight 32-byte words, which
+/// the user needs in full to decode it.
 const ERROR_BYTES_MAX: usize = 260;
 
-/// One line for each call, and then whether the transaction failed and why.
+/// Renders a call trace with one line for each call, followed by whether the transaction succeeded or why it failed.
 pub(super) fn call_tree(top: &Value) -> String {
     let mut lines = vec![format!("from {}", field(top, "from"))];
     branch(top, "", "", &mut lines);
@@ -18,7 +19,8 @@ pub(super) fn call_tree(top: &Value) -> String {
         None => lines.push("succeeded".to_owned()),
         Some(reason) => {
             lines.push(format!("failed: {reason}"));
-            // A contract often replaces the reason of a call that failed with its own, or with none.
+            // Also show the innermost failure, because a contract often replaces or drops the revert reason of a call
+            // that it made.
             let chain = std::iter::successors(Some(top), |frame| calls(frame).last());
             let innermost = chain.map_while(|frame| Some((frame, failure(frame)?))).last();
             if let Some((frame, cause)) = innermost.filter(|(_, cause)| *cause != reason) {
@@ -33,7 +35,8 @@ pub(super) fn call_tree(top: &Value) -> String {
     lines.join("\n")
 }
 
-/// `first` goes before the frame's own line, and `indent` before those of its calls.
+/// Appends the lines for a call frame and its nested calls to `lines`. `first` prefixes the frame's own line, and
+/// `indent` the lines of the nested calls.
 fn branch(frame: &Value, first: &str, indent: &str, lines: &mut Vec<String>) {
     let kind = field(frame, "type");
     let mut line = format!("{first}{kind} {}", field(frame, "to"));
@@ -68,7 +71,8 @@ fn calls(frame: &Value) -> &[Value] {
     frame["calls"].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The error with the reason of a revert, or else with its data.
+/// Returns a failed call frame's error, followed by its revert reason or else its raw revert data. Returns `None` if
+/// the call succeeded.
 fn failure(frame: &Value) -> Option<String> {
     let error = plain(frame["error"].as_str()?);
     Some(match (frame["revertReason"].as_str(), frame["output"].as_str()) {
@@ -78,7 +82,8 @@ fn failure(frame: &Value) -> Option<String> {
     })
 }
 
-/// Each text is escaped by itself, since a line break in one would pass for a further call.
+/// Returns a string field of a call frame, or `-` if it is missing. The text is escaped, because a line break in it
+/// could be mistaken for another call.
 fn field(frame: &Value, name: &str) -> String {
     plain(frame[name].as_str().unwrap_or("-"))
 }
@@ -87,7 +92,7 @@ fn number(frame: &Value, name: &str) -> Option<U256> {
     frame[name].as_str()?.parse().ok()
 }
 
-/// The first bytes of data in hex, and its length if there are more.
+/// Truncates `0x`-prefixed hex data to `bytes` bytes, and appends the full length if anything was cut.
 fn abridged(hex: &str, bytes: usize) -> String {
     let shown: String = hex.chars().take(2 + 2 * bytes).collect();
     if shown.len() == hex.len() {

@@ -1,6 +1,6 @@
 //! Messages for the result codes of FISCO's contracts (FISCO BCOS 2.x, `PrecompiledCodes`) and of its SDKs' client-side checks.
 
-/// Each code with its meaning, from the highest.
+/// FISCO's result codes and their messages, in descending order of code.
 const CODES: [(i64, &str); 70] = [
     (
         -50_000,
@@ -83,7 +83,7 @@ const CODES: [(i64, &str); 70] = [
     (-53_008, "the gas contract has no such function"),
 ];
 
-/// The sentence for a negative result of a system contract.
+/// Returns the error message for a negative result code of a system contract.
 pub fn meaning(code: i64) -> String {
     let found = CODES.iter().find(|(known, _)| *known == code);
     match found {
@@ -92,17 +92,17 @@ pub fn meaning(code: i64) -> String {
     }
 }
 
-/// The account lacks a permission.
+/// The result code for a sender that lacks the required permission.
 pub(super) const DENIED: i64 = -50_000;
-/// There is no such table.
+/// The result code for a table that does not exist.
 pub(super) const NO_TABLE: i64 = -50_100;
-/// The node is not connected.
+/// The result code for adding a node that is not connected to the network.
 pub(super) const NOT_CONNECTED: i64 = -51_102;
-/// The node is in no list of the group.
+/// The result code for removing a node that is neither a sealer nor an observer of the group.
 pub(super) const NOT_IN_GROUP: i64 = -51_103;
-/// The node seals.
+/// The result code for adding a sealer that already is one.
 pub(super) const SEALER_ALREADY: i64 = -51_104;
-/// The node observes.
+/// The result code for adding an observer that already is one.
 pub(super) const OBSERVER_ALREADY: i64 = -51_105;
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Tab completion. Pure.
+//! Computes tab completions for the console's prompt. This module performs no I/O.
 
 use std::collections::BTreeMap;
 
@@ -12,25 +12,26 @@ const SQL_WORDS: &str = "and from into key limit primary set table values varcha
 /// Completion candidates other than command names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Completions {
-    /// The names of Nodes.
+    /// The names of the namespace's Nodes, offered wherever a nodeID is expected.
     pub nodes: Vec<String>,
-    /// The nodeIDs of Nodes and of connected nodes.
+    /// The nodeIDs of the namespace's Nodes and of connected peers.
     pub node_ids: Vec<String>,
-    /// The names of Agencies.
+    /// The names of the namespace's Agencies, offered wherever an account is expected.
     pub agencies: Vec<String>,
-    /// The accounts of Agencies.
+    /// The addresses of the Agencies' governance accounts.
     pub accounts: Vec<String>,
-    /// The groups of the nodes.
+    /// The ids of the groups that the namespace's nodes run.
     pub groups: Vec<String>,
-    /// Candidates for the endPoint parameter.
+    /// Completions for the `endPoint` parameter, which selects the node that receives a request.
     pub end_points: Vec<String>,
-    /// The addresses of stored key files.
+    /// The addresses of the accounts whose key files the console has stored.
     pub stored: Vec<String>,
-    /// The compiled contracts, each with the names of its functions.
+    /// The function names of each compiled contract, by contract name.
     pub contracts: BTreeMap<String, Vec<String>>,
 }
 
-/// The byte offset of the line's last word, and its completions.
+/// Completes the last word of `line`. Returns the byte offset at which that word starts, and the candidates that can
+/// replace it.
 pub(super) fn complete(line: &str, words: &Completions) -> (usize, Vec<String>) {
     let start = line.rfind(char::is_whitespace).map_or(0, |space| {
         let width = line[space..].chars().next().map_or(1, char::len_utf8);
@@ -95,7 +96,7 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions, functions: Option<&
     }
 }
 
-/// Ignores case; the result is sorted and has no duplicates.
+/// Returns the candidates that start with `prefix`, ignoring case, sorted and without duplicates.
 fn with_prefix(all: impl Iterator<Item = String>, prefix: &str) -> Vec<String> {
     let prefix = prefix.to_lowercase();
     let mut found: Vec<String> = all.filter(|word| word.to_lowercase().starts_with(&prefix)).collect();

@@ -1,4 +1,4 @@
-//! Why a command has no answer.
+//! The errors of console commands.
 
 use althing_client::http;
 use althing_client::jsonrpc::ErrorObject;
@@ -14,19 +14,20 @@ pub fn is_missing_history(error: &ErrorObject) -> bool {
     error.code == i64::from(PRUNED) || matches!(error.data.as_str(), Some(NO_STATE | SYNCING))
 }
 
+/// The reason why a console command failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
-    /// The line is no command.
+    /// The input could not be parsed as a command with valid arguments.
     #[error(transparent)]
     Parse(#[from] ParseError),
-    /// A contract, or a rule of the console's, refuses with a code of FISCO's.
+    /// A system contract, or one of the console's own checks, rejected the command with this FISCO error code.
     #[error("{}", codes::meaning(*.0))]
     Code(i64),
     /// The node answered with an error.
     #[error("{message}")]
     Node {
         code: i64,
-        /// Its words.
+        /// The text of the node's error.
         message: String,
     },
     /// The node lacks the block or the state. Another node may have it.
@@ -42,12 +43,12 @@ pub(super) enum Refusal {
     Unsupported {
         node: String,
         command: &'static str,
-        /// Where it was looked for.
+        /// The address at which the contract was expected.
         contract: String,
-        /// On which chain.
+        /// The id of the group whose chain was queried.
         group: u32,
     },
-    /// Everything else, in a sentence.
+    /// Any other failure, which has a message but no error code.
     #[error("{}", describe_error(.0))]
     Other(#[from] anyhow::Error),
 }
@@ -68,7 +69,8 @@ impl Refusal {
         ParseError::Unfit(describe_error(&error)).into()
     }
 
-    /// Makes a missing permission name the command `list` in place of the committee.
+    /// Rewrites a "permission denied" error to point to the console command `list`, which lists the permitted accounts,
+    /// instead of to the committee. Other errors are returned unchanged.
     pub(super) fn listed_by(self, list: &str) -> Self {
         match self {
             Self::Code(code @ codes::DENIED) => {
@@ -79,7 +81,7 @@ impl Refusal {
         }
     }
 
-    /// FISCO's code for it, or the node's.
+    /// Returns the FISCO result code or JSON-RPC error code of this error, if it has one.
     pub(super) const fn code(&self) -> Option<i64> {
         match self {
             Self::Parse(parse_error) => parse_error.code(),

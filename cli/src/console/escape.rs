@@ -5,12 +5,13 @@ use althing_types::text::is_unprintable;
 /// The part of a rejected word that an error quotes.
 const QUOTED_CHARS_MAX: usize = 140;
 
-/// As much of a word as an error quotes.
+/// Shortens user input to the length that an error message may quote.
 pub(super) fn truncated(word: &str) -> String {
     crate::terminal::wrap::elide_middle(word, QUOTED_CHARS_MAX)
 }
 
-/// Writes control characters as escapes such as `\u001b`.
+/// Makes untrusted text safe to print, by writing control, bidirectional and zero-width characters as escapes such as
+/// `\u001b`.
 pub fn plain(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
@@ -23,7 +24,8 @@ pub fn plain(text: &str) -> String {
     escaped
 }
 
-/// A text in quotation marks, as JSON has it (RFC 8259).
+/// Formats untrusted text as a JSON string literal (RFC 8259), with control, bidirectional and zero-width characters
+/// escaped.
 pub(super) fn quoted(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len() + 2);
     escaped.push('"');
@@ -38,7 +40,8 @@ pub(super) fn quoted(text: &str) -> String {
     escaped
 }
 
-/// All of these are in the first plane, which one escape names.
+/// Appends `character` to `text` as a `\uXXXX` escape. All characters that need escaping are in the Basic Multilingual
+/// Plane, so no surrogate pair is needed.
 fn escape(text: &mut String, character: char) {
     text.push_str(&format!("\\u{:04x}", u32::from(character)));
 }

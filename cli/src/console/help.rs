@@ -1,4 +1,4 @@
-//! Renders the output of `help`. Pure.
+//! Renders the output of the console's `help` command from the command table.
 
 use serde_json::{Value, json};
 
@@ -6,10 +6,10 @@ use super::answer::Answer;
 use super::table::{self, Arity, CommandSpec, Section};
 use crate::terminal::wrap::{WIDTH, wrap};
 
-/// In spaces.
+/// The indentation of a parameter's line in a command's help, in spaces.
 const INDENT: usize = 2;
 
-/// All commands, or one of them.
+/// Returns the help for the named command, or the list of all commands if `name` is absent or unknown.
 pub(super) fn answer(name: Option<&str>) -> Answer {
     match name.and_then(table::find) {
         Some(row) => Answer::Text(of_one(row), value(row)),

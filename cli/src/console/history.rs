@@ -1,4 +1,5 @@
-//! The history file. Only its owner may read it, because it reveals which chains were queried.
+//! Creates the file that stores the prompt's command history. Only its owner may read it, because it reveals which
+//! chains were queried.
 
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
@@ -8,13 +9,14 @@ use anyhow::Context;
 
 use crate::paths;
 
-/// Beside the state of `althing up`, which is removed with it.
+/// The folder of the history file, relative to the user's state home. It is outside the state directory of `althing
+/// up`, so that it survives the removal of that directory.
 const FOLDER: &str = "althing-console";
 const FILE: &str = "history";
 const OWNER_ONLY: u32 = 0o600;
 const FOLDER_MODE: u32 = 0o700;
 
-/// The file, which is there and only its owner's.
+/// Returns the path of the history file, after creating it if necessary and restricting it to its owner.
 pub(super) fn file() -> anyhow::Result<PathBuf> {
     create_in(&paths::state_home().context("neither XDG_STATE_HOME nor HOME is set")?)
 }

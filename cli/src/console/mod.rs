@@ -1,9 +1,17 @@
-//! `console`: FISCO's console commands (FISCO BCOS 2.x) about the nodes of this machine, or of a namespace of a cluster.
+//! The `console` command, which runs the console commands of FISCO BCOS 2.x against the nodes on this machine or in a
+//! Kubernetes namespace.
 //!
 //! ```text
 //! words, pipe or prompt ─▶ parse ─▶ Session ─▶ Reply ─▶ render
 //!                            table: the commands as data
 //! ```
+//!
+//! - `run`, `prompt` and `history` read commands from the program's arguments, a pipe or a terminal.
+//! - `table` defines each command's name, parameters and action. `parse`, `complete` and `help` are driven by it.
+//! - `session` executes commands with the selected group, node and account. `account` loads keys and signs.
+//! - `contract` encodes calls of system contracts, `abi` calls of users' contracts, and `sql` statements on tables.
+//! - `outcome` and `codes` interpret the results. `render` and `call_tree` format them, and `escape` makes untrusted
+//!   text safe to print.
 
 mod abi;
 mod account;
@@ -28,7 +36,7 @@ mod sql;
 mod table;
 mod words;
 
-/// The console's decoding of contracts, for the web console.
+/// The decoders for contract calls, events and error codes that the web console shares with this console.
 pub mod decoding {
     pub use super::abi::{
         Decoded, Field, Fit, HASH_PROBE, Interface, Log, ReadFunction, hashes, revert_reason, system_contract,

@@ -1,4 +1,4 @@
-//! How a call or a transaction ended. Pure.
+//! Interprets the result of a call or transaction: its output, or the reason why it failed.
 
 use alloy_json_abi::JsonAbi;
 use alloy_primitives::{Address, B256, Bytes, U64};
@@ -15,7 +15,7 @@ const OUT_OF_GAS: u64 = 12;
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Outcome {
-    /// Of a transaction, as the console computed it.
+    /// The transaction's hash as computed by the console; `None` for a read-only call.
     #[serde(skip)]
     pub hash: Option<B256>,
     pub status: U64,
@@ -27,12 +27,13 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    /// The output, unless it failed.
+    /// Returns the output data, or `None` if the execution failed.
     pub(super) fn returned(&self) -> Option<&[u8]> {
         self.status.is_zero().then_some(&self.output)
     }
 
-    /// Why it failed, on one escaped line; `None` if it succeeded.
+    /// Describes why the execution failed in one escaped line, decoding custom errors with `abi`. Returns `None` if it
+    /// succeeded.
     pub(super) fn failure(&self, abi: &JsonAbi) -> Option<String> {
         let status = match self.status.to::<u64>() {
             0 => return None,
@@ -47,14 +48,15 @@ impl Outcome {
             _ => "the EVM stopped",
         };
         Some(match abi::reason(abi, &self.output) {
-            // The node's reason says the same, with the address.
+            // The node's reason already states that there is no contract, and includes the address.
             Some(reason) if self.status == U64::from(26) => reason,
             Some(reason) => format!("{status}: {reason}"),
             None => status.to_owned(),
         })
     }
 
-    /// The output of a table contract. Its negative results and its exceptions become refusals with FISCO's codes.
+    /// Returns the output of a call to a table contract. A failed execution or a negative result becomes an error, with
+    /// FISCO's code where there is one.
     pub(super) fn checked(&self) -> Result<&[u8], Refusal> {
         let none = JsonAbi::new();
         if let Some(message) = self.failure(&none) {

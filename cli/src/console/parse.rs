@@ -1,4 +1,4 @@
-//! From a line to a command. Pure.
+//! Parses a line of console input into a command with typed arguments. This module performs no I/O.
 
 use althing_operator::governance::Names;
 
@@ -8,19 +8,20 @@ use super::sql;
 use super::table::{self, Action, Arity, CommandSpec};
 use super::words::{join_statement, split_keeping_lists};
 
-/// The words that ask for the help of the command before them, as FISCO's console takes them.
+/// The arguments that request a command's help, as in `addSealer -h`. FISCO's console accepts the same ones.
 const HELP: [&str; 7] = ["-h", "-help", "--h", "--H", "--help", "-H", "help"];
 
 /// A command with its parsed arguments.
 #[derive(Clone, Debug)]
 pub(super) struct Command {
     pub row: &'static CommandSpec,
-    /// In the order of its parameters.
+    /// The parsed arguments, in the order of the command's parameters.
     pub arguments: Vec<Argument>,
 }
 
 impl Command {
-    /// Whether there may be other nodes, groups or accounts to name after it.
+    /// Returns whether the command may change the known nodes, groups or accounts, so that the tab completions must be
+    /// refreshed afterwards.
     pub(super) const fn changes_completions(&self) -> bool {
         matches!(
             self.row.action,
@@ -29,54 +30,55 @@ impl Command {
     }
 }
 
-/// Why a line is no command.
+/// The reason why a line of input is not a valid command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ParseError {
-    /// A quotation mark without its other.
+    /// A quotation mark is not closed.
     #[error("a quotation mark is not closed; write it as \\\" if it belongs to the word")]
     Quotes,
-    /// More than a line may have.
+    /// The line exceeds the maximum length.
     #[error("the line is longer than {limit} bytes")]
     Long {
-        /// The largest accepted size.
+        /// The maximum length of a line, in bytes.
         limit: usize,
     },
-    /// Nothing is called so.
+    /// No command has the given name.
     #[error("there is no command {found:?}; {}", suggestion(*.nearest))]
     Unknown {
-        /// The rejected input.
+        /// The unknown command name that the user typed.
         found: String,
         /// The most similar command, as a suggestion.
         nearest: Option<&'static str>,
     },
-    /// Too few parameters, or too many.
+    /// The command was given too few or too many arguments.
     #[error("{command}: {what}; usage: {usage}")]
     Count {
         command: &'static str,
         /// Describes the missing or surplus parameters.
         what: String,
-        /// How it is typed.
+        /// The command's usage line, which lists its parameters.
         usage: String,
     },
-    /// A statement outside FISCO's SQL, or arguments that do not fit a contract or table.
+    /// An SQL statement is outside the supported subset, or arguments do not match a contract's ABI or a table's
+    /// fields. Holds the error message.
     #[error("{0}")]
     Unfit(String),
-    /// A parameter that is not accepted.
+    /// An argument is not a valid value for its parameter.
     #[error("{command}: {parameter} is {found:?}; accepted: {accepted}")]
     Parameter {
         command: &'static str,
         parameter: &'static str,
-        /// The rejected input.
+        /// The invalid argument that the user typed.
         found: String,
-        /// Describes the accepted values.
+        /// A description of the values that the parameter accepts.
         accepted: String,
-        /// FISCO's code, where it has one.
+        /// FISCO's error code for this mistake, if it defines one.
         code: Option<i64>,
     },
 }
 
 impl ParseError {
-    /// FISCO's code for it.
+    /// Returns FISCO's error code for this mistake, if it defines one.
     pub(super) const fn code(&self) -> Option<i64> {
         match self {
             Self::Parameter { code, .. } => *code,
@@ -92,7 +94,7 @@ fn suggestion(nearest: Option<&str>) -> String {
     }
 }
 
-/// Reads a line; none when there is nothing on it, or only a comment after `#`.
+/// Parses one line of input into a command. Returns `None` if the line is blank or holds only a `#` comment.
 pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, ParseError> {
     let (name, rest) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
     let split = match table::find(name).map(|row| row.action) {
@@ -103,7 +105,8 @@ pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, Par
     command(&split.ok_or(ParseError::Quotes)?, names)
 }
 
-/// Reads the program's arguments. A single one is a whole line.
+/// Parses a command from the program's command-line arguments. A single argument is treated as a whole line and split
+/// into words.
 pub(super) fn words(words: &[String], names: &Names<'_>) -> Result<Option<Command>, ParseError> {
     match words {
         [whole] => line(whole, names),

@@ -1,4 +1,4 @@
-//! A person at a terminal: lines with completion and history.
+//! The console's interactive prompt, with line editing, tab completion and history.
 
 use std::path::PathBuf;
 
@@ -15,27 +15,27 @@ use super::complete::{Completions, complete};
 use super::history;
 use crate::terminal::output;
 
-/// Lines that are remembered.
+/// The maximum number of lines kept in the command history.
 const HISTORY_LINES: usize = 1_000;
 
 /// The result of reading from the prompt.
 pub(super) enum PromptInput {
     Line(String),
-    /// Ctrl-C: the line was given up.
+    /// The user discarded the current line with Ctrl-C.
     Interrupted,
-    /// Ctrl-D.
+    /// The user ended the input with Ctrl-D.
     End,
 }
 
-/// The terminal.
+/// A line editor that reads commands from the terminal.
 pub(super) struct Prompt {
     editor: Editor<CompletionHelper, FileHistory>,
-    /// Where lines are kept; none when they cannot be.
+    /// The path of the history file, or `None` if the history cannot be saved.
     history: Option<PathBuf>,
 }
 
 impl Prompt {
-    /// An unusable history file causes a warning, not an error.
+    /// Sets up the line editor and loads the command history. An unusable history file causes only a warning.
     pub(super) fn open() -> anyhow::Result<Self> {
         let config = Config::builder()
             .completion_type(CompletionType::List)
@@ -62,14 +62,15 @@ impl Prompt {
         })
     }
 
-    /// Completes with these words from now on.
+    /// Replaces the candidates that tab completion offers.
     pub(super) fn set_completions(&mut self, words: Completions) {
         if let Some(helper) = self.editor.helper_mut() {
             helper.words = words;
         }
     }
 
-    /// Waits for a line. Nothing else of this program has anything to do meanwhile.
+    /// Shows `prompt` and blocks until the user enters a line. Blocking is acceptable because the program has no other
+    /// work in the meantime.
     pub(super) fn read(&mut self, prompt: &str) -> anyhow::Result<PromptInput> {
         match self.editor.readline(prompt) {
             Ok(line) => {
@@ -82,7 +83,8 @@ impl Prompt {
         }
     }
 
-    /// At once, so that a console that is killed has kept it.
+    /// Adds a line to the history and writes it to the history file immediately, so that it survives if the console is
+    /// killed.
     fn add_to_history(&mut self, line: &str) {
         let added = self.editor.add_history_entry(line);
         if let (Ok(true), Some(file)) = (added, &self.history)

@@ -1,4 +1,5 @@
-//! Answers as text: for people in FISCO's style, for scripts one JSON value on a line.
+//! Formats the results of console commands, either as text in the style of FISCO's console or, for `-o json`, as one
+//! JSON value on one line.
 
 use althing_operator::governance::Names;
 use serde_json::{Value, json};
@@ -10,10 +11,10 @@ use super::escape::{plain, quoted};
 use crate::terminal::output::Format;
 use crate::terminal::table::Table;
 
-/// Spaces per level of nesting.
+/// The number of spaces by which each nesting level of JSON output is indented.
 const INDENT: usize = 4;
 
-/// An answer, without the end of its last line.
+/// Formats a command's result in the given output format, without a trailing newline.
 pub(super) fn answer(answer: &Answer, format: Format) -> String {
     match format {
         Format::Json => compact(&value(answer)),
@@ -21,7 +22,7 @@ pub(super) fn answer(answer: &Answer, format: Format) -> String {
     }
 }
 
-/// The text with the names of the known nodes at the end of each line that has their nodeIDs.
+/// Appends `# NAME` to each line of `text` that contains the nodeID of a known Node.
 pub(super) fn with_node_names(text: &str, names: &Names<'_>) -> String {
     let nodes: Vec<_> = names.nodes.iter().map(|(name, id)| (name, id.to_string())).collect();
     let named = |line: &str| {
@@ -31,7 +32,8 @@ pub(super) fn with_node_names(text: &str, names: &Names<'_>) -> String {
     text.split('\n').map(named).collect::<Vec<_>>().join("\n")
 }
 
-/// Why there is none, as a script reads it, and as a person does where it has a code of FISCO's.
+/// Formats an error as one line of JSON, with the fields `code` and `msg` if it has an error code, and the field
+/// `error` otherwise.
 pub(super) fn refusal(refusal: &Refusal) -> String {
     let words = refusal.to_string();
     compact(&match refusal.code() {
@@ -78,8 +80,11 @@ fn table(grants: &[(Grant, Option<String>)]) -> Table {
     table
 }
 
-/// Code 0 is ambiguous: FISCO's contracts return it for a recorded vote, its console for a completed change. Only the latter is shown as
+/// Returns the status message for a sent transaction: `vote recorded` while more votes are needed, and otherwise
 /// `success`.
+///
+/// The code 0 alone is ambiguous: FISCO's contracts return it for a recorded vote, but its console prints it for a
+/// completed change.
 fn outcome(sent: &SentTransaction) -> &'static str {
     match sent.vote {
         Some(_) => "vote recorded",
@@ -127,12 +132,12 @@ fn sent_text(sent: &SentTransaction) -> String {
     lines.join("\n")
 }
 
-/// JSON on one line.
+/// Formats a value as JSON on one line, without spaces.
 fn compact(value: &Value) -> String {
     joined(value, ",", compact)
 }
 
-/// A list as FISCO's console shows those of numbers.
+/// Formats a value as JSON on one line with a space after each comma, as FISCO's console prints lists of numbers.
 fn line(value: &Value) -> String {
     joined(value, ", ", line)
 }
@@ -151,7 +156,7 @@ fn joined(value: &Value, between: &str, part: fn(&Value) -> String) -> String {
     }
 }
 
-/// JSON over several lines, as FISCO's console lays it out.
+/// Formats a value as indented JSON in the layout of FISCO's console. `depth` is the current nesting level.
 fn pretty(value: &Value, depth: usize) -> String {
     let inside = |open: char, close: char, parts: Vec<String>| {
         let inner = " ".repeat(INDENT * (depth + 1));

@@ -1,4 +1,5 @@
-//! One command, a pipe of commands, or a person at a prompt.
+//! The console's main loop. It runs a single command from the program's arguments, a script from a pipe, or an
+//! interactive prompt.
 
 use std::io::{BufRead, IsTerminal, stdin};
 use std::sync::Arc;
@@ -18,7 +19,8 @@ use crate::backend::Backend;
 use crate::outcome::ExitStatus;
 use crate::terminal::output::{self, Format};
 
-/// Bytes that a line of a pipe may have: the largest value that a transaction can store, in hex, and more.
+/// The maximum length in bytes of a line of piped input. It leaves room for the largest value that a transaction can
+/// store, written in hex.
 const LINE_MAX: usize = 1024 * 1024;
 
 /// Opens a console on a namespace.
@@ -46,7 +48,7 @@ impl Console {
         Ok(self.answer(read).await?.unwrap_or(ExitStatus::Success))
     }
 
-    /// Line by line until one is refused.
+    /// Executes each line of `input` as a command, stopping at the first failure or at `quit`.
     async fn run_pipe(&mut self, input: impl BufRead) -> anyhow::Result<ExitStatus> {
         for (index, line) in input.lines().enumerate() {
             let line = line.with_context(|| format!("read line {} of standard input", index + 1))?;
@@ -70,7 +72,7 @@ impl Console {
         Ok(ExitStatus::Success)
     }
 
-    /// Runs the interactive loop, which continues after a refused command.
+    /// Runs the interactive prompt until the user quits. A failed command does not end it.
     async fn run_prompt(&mut self) -> anyhow::Result<ExitStatus> {
         let mut prompt = Prompt::open()?;
         output::line_to_stderr("help lists the commands, quit or Ctrl-D ends the console");
@@ -94,7 +96,7 @@ impl Console {
         }
     }
 
-    /// Executes a parsed line and prints the result; `None` after `quit`.
+    /// Executes a parsed line and prints its result or error. Returns the command's exit status, or `None` for `quit`.
     async fn answer(&mut self, read: Result<Option<Command>, ParseError>) -> anyhow::Result<Option<ExitStatus>> {
         let replied = match read {
             Ok(None) => return Ok(Some(ExitStatus::Success)),
@@ -111,7 +113,7 @@ impl Console {
 
     fn show(&self, reply: &Reply) -> anyhow::Result<ExitStatus> {
         let mut text = render::answer(&reply.answer, self.format);
-        // Scripts for FISCO's console parse this text, so only a person gets the names.
+        // Node names are added only on a terminal, because scripts written for FISCO's console parse this text.
         if self.format == Format::Table && std::io::stdout().is_terminal() {
             text = render::with_node_names(&text, &self.session.names());
         }
@@ -126,7 +128,8 @@ impl Console {
         })
     }
 
-    /// Prints a refusal with a FISCO code as FISCO's console does, and any other as an Althing error.
+    /// Prints a command's error and returns the matching exit status. An error with a code goes to standard output as
+    /// JSON, as in FISCO's console. Others go to standard error, unless the format is JSON.
     fn show_refusal(&self, refusal: &Refusal) -> anyhow::Result<ExitStatus> {
         match (self.format, refusal.code()) {
             (Format::Table, None) => output::line_to_stderr(&format!("althing: {}", plain(&refusal.to_string()))),

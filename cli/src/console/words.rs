@@ -1,4 +1,5 @@
-//! Lines whose quotation marks must survive the splitting into words. Pure.
+//! Splits and joins the words of contract calls and SQL statements, for which shell-style splitting would lose
+//! significant quotation marks.
 
 /// The reason why a line cannot be split into words.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -35,7 +36,8 @@ pub(super) fn split_keeping_lists(line: &str) -> Result<Vec<String>, SplitError>
     Ok(words)
 }
 
-/// The text inside the quotation marks that `text` begins with, and the rest. The only escapes are `\"` and `\\`, in double quotes.
+/// Parses the quoted string at the start of `text`, and returns its contents and the remaining text, or `None` if it is
+/// not closed. The only escapes are `\"` and `\\`, within double quotes.
 pub(super) fn unquote(text: &str) -> Option<(String, &str)> {
     let mut characters = text.chars();
     let quote = characters.next()?;
@@ -68,8 +70,10 @@ fn skip_list(mut rest: &str) -> Result<&str, SplitError> {
     }
 }
 
-/// Joins the words of an SQL statement that a shell has split. The shell has removed the quotation marks, so each word must be one
-/// token without them; the error is the first that is not. A single word is the whole rest of the statement.
+/// Reassembles an SQL statement that a shell has split into words.
+///
+/// The shell has removed the quotation marks, so each word must be a single SQL token that needs none. The error is the
+/// first word that is not. If there is only one word, it is taken unchanged as the rest of the statement.
 pub(super) fn join_statement(words: &[String]) -> Result<String, &str> {
     const SIGNS: [&str; 11] = ["=", "!=", "<>", "<", "<=", ">", ">=", "(", ")", ",", "*"];
     let is_plain = |word: &str| {

@@ -1,6 +1,8 @@
-//! The `alloc` of geth and Besu, or the `accounts` of Parity → the accounts of a genesis.
+//! Converts the `alloc` of a geth or Besu genesis file, or the `accounts` of a Parity chain specification, into genesis
+//! accounts.
 //!
-//! Such files hold private keys, so no message repeats a value other than an address. Nor does one come from serde's type errors, which do.
+//! Such files may contain private keys, so messages never quote a value other than an address. For the same reason the
+//! module avoids serde's type errors, which quote the offending value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -12,9 +14,11 @@ use anyhow::{Context, bail, ensure};
 use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-/// Longer names of fields are not repeated: a key has 64 digits.
+/// The maximum length in bytes of an unknown field name that a warning quotes. A longer name could be a private key,
+/// which has 64 digits.
 const NAME_BYTES_MAX: usize = 24;
 
+/// The accounts converted from another client's genesis file, with warnings about data that was left out.
 #[derive(Debug)]
 pub(super) struct Imported {
     pub(super) accounts: Accounts,
@@ -24,11 +28,12 @@ pub(super) struct Imported {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Dialect {
     Geth,
-    /// Reads storage without `0x` as decimal, where geth and Besu read hex.
+    /// Parity's format, in which storage keys and values without `0x` are decimal. geth and Besu read them as hex.
     Parity,
 }
 
-/// The members of a JSON object, with the repeats that a map would hide and the digits that a float would round.
+/// The members of a JSON object in file order, with unparsed values. This preserves duplicate keys, which a map would
+/// hide, and large numbers, which a float would round.
 type Members<'a> = Vec<(String, &'a RawValue)>;
 
 pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
@@ -45,7 +50,7 @@ pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
                 index + 1
             )
         })?;
-        // Here, because an empty entry that is left out would hide the repeat.
+        // Check for duplicates now, because dropping an empty entry below would hide them.
         ensure!(
             listed.insert(address),
             "account {address:#x} is listed twice; remove one"
@@ -53,7 +58,7 @@ pub(super) fn import(text: &str) -> anyhow::Result<Imported> {
         let account = account(address, entry, dialect, &mut warnings);
         match account.with_context(|| format!("account {address:#x}"))? {
             Some(text) if is_empty(&text) => drop(empty.insert(text.address)),
-            // As the file spells it, since its case may be a checksum.
+            // Keep the file's spelling of the address, because its letter case may be a checksum.
             text => texts.extend(text.map(|text| AccountText {
                 address: format!("0x{}", &name[name.len() - 40..]),
                 ..text
@@ -97,7 +102,8 @@ fn find_accounts(file: &RawValue) -> anyhow::Result<(Dialect, Members<'_>)> {
     }
 }
 
-/// None for the mere placeholder of a precompiled contract.
+/// Converts one account entry of the file. Returns `None` for an empty placeholder of a precompiled contract or of the
+/// zero address.
 fn account(
     address: Address,
     entry: &RawValue,
@@ -171,7 +177,7 @@ fn storage(value: &RawValue, dialect: Dialect) -> anyhow::Result<BTreeMap<String
     Ok(words)
 }
 
-/// A text without its quotation marks, or any other value as it is written.
+/// Returns the contents of a JSON string, or the source text of any other JSON value.
 fn scalar(value: &RawValue) -> String {
     serde_json::from_str(value.get()).unwrap_or_else(|_| value.get().to_owned())
 }
@@ -187,7 +193,7 @@ fn prefixed(hex: &str) -> String {
     format!("0x{}", hex.strip_prefix("0x").unwrap_or(hex))
 }
 
-/// None for another value than an object.
+/// Returns the members of a JSON object in file order, or `None` if `value` is not an object.
 fn members(value: &RawValue) -> Option<Members<'_>> {
     struct InOrder;
     impl<'de> Visitor<'de> for InOrder {

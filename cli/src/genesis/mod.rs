@@ -1,4 +1,5 @@
-//! `althing genesis`: writes parts of a Group's genesis from the files of other nodes.
+//! The `althing genesis` command, which converts the genesis files of other Ethereum clients into parts of a Group
+//! manifest.
 
 mod alloc;
 
@@ -14,9 +15,11 @@ use clap::Subcommand;
 
 use crate::terminal::output::{self, Format};
 
-/// Twenty times what the accounts of a genesis may take, which leaves room for white space and comments.
+/// The maximum size in bytes of the input file. It is twenty times the size limit of a genesis's accounts, which leaves
+/// room for white space and comments.
 const FILE_BYTES_MAX: usize = 4 << 20;
 
+/// The subcommands of `althing genesis`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Print spec.genesis.accounts from a genesis file of geth or Besu, or a chain specification of Parity
@@ -55,7 +58,8 @@ fn read(file: &Path) -> anyhow::Result<String> {
     String::from_utf8(bytes).context("the file is not text")
 }
 
-/// Indented for its place in a Group. Every text is quoted, or YAML's readers would take `0x10` for a number.
+/// Formats the accounts as YAML, indented for pasting under a Group's `spec.genesis`. All strings are quoted, because
+/// YAML parsers would read `0x10` as a number.
 fn yaml(accounts: &Accounts) -> String {
     let mut text = "    accounts:\n".to_owned();
     for account in accounts.texts() {

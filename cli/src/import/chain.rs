@@ -1,4 +1,5 @@
-//! The nodes that were found, as one consortium: its agencies, nodes and groups under their new names.
+//! Combines the scanned FISCO node folders into one consortium, and gives its agencies and nodes names that are valid
+//! in Kubernetes.
 
 use std::collections::BTreeMap;
 
@@ -10,43 +11,47 @@ use anyhow::{Context, bail, ensure};
 use super::scan::{Found, Identity, NodeFolder};
 use super::settings::{Converted, entries};
 
-/// Characters that are kept of an agency's name, which leaves room for a prefix and a number.
+/// The maximum number of characters kept from a FISCO agency's name. It leaves room for a prefix and a numeric suffix
+/// in the new name.
 const NAME_CHARACTERS: usize = 28;
 
+/// The consortium derived from a FISCO chain's files, ready to be rendered as manifests.
 #[derive(Debug)]
 pub(super) struct Chain<'a> {
     pub(super) config: &'a ChainConfig,
-    /// The new names by FISCO's.
+    /// The new manifest name of each agency, keyed by its name in FISCO.
     pub(super) agencies: BTreeMap<&'a str, String>,
     pub(super) nodes: Vec<Node<'a>>,
     pub(super) groups: Vec<Group>,
     pub(super) warnings: Vec<String>,
 }
 
+/// A node of the imported chain, with its new name and the new name of its agency.
 #[derive(Debug)]
 pub(super) struct Node<'a> {
     pub(super) name: String,
     pub(super) agency: String,
     pub(super) identity: &'a Identity,
-    /// None for a sealer of which only the certificate was found.
+    /// The node's converted `config.ini`, or `None` for a sealer of which only the certificate was found.
     pub(super) config: Option<&'a Converted<NodeConfig>>,
 }
 
+/// A group of the imported chain, with its genesis, members and settings.
 #[derive(Debug)]
 pub(super) struct Group {
     pub(super) genesis: Genesis,
-    /// None if the default replaces that of the genesis.
+    /// The gas limit from FISCO's genesis, or `None` if Althing does not accept that value and the default applies.
     pub(super) gas_limit: Option<u64>,
     pub(super) sealers: Vec<String>,
-    /// The agencies of the sealers.
+    /// The agencies that get a committee seat, which are those that own a sealer.
     pub(super) seats: Vec<String>,
-    /// Nodes that have the group's files and are not in its genesis.
+    /// The nodes that become observers, because they have the group's files but are not sealers in its genesis.
     pub(super) observers: Vec<String>,
     pub(super) settings: BTreeMap<String, String>,
     pub(super) lost: Vec<String>,
 }
 
-/// A node's files of one group.
+/// A node's folder, with its genesis file and its configuration file for one group.
 type Member<'a> = (&'a NodeFolder, &'a Converted<Genesis>, &'a Converted<GroupConfig>);
 
 impl<'a> Chain<'a> {
@@ -164,7 +169,7 @@ impl<'a> Chain<'a> {
         let mut seats: Vec<_> = sealers.iter().map(|node| node.agency.clone()).collect();
         seats.sort();
         seats.dedup();
-        // FISCO accepts less gas than votes need.
+        // FISCO allows gas limits that are too low for a governance vote.
         let unfit = check_setting("tx_gas_limit", &genesis.gas_limit.to_string()).err();
         if let Some(GovernanceRefusal::Config { value, accepted, .. }) = &unfit {
             lost.push(format!(
@@ -196,7 +201,8 @@ impl<'a> Chain<'a> {
     }
 }
 
-/// A Group has one set of settings for all its nodes: for each key, the first value that is not the default.
+/// Merges the members' `group.N.ini` files into the single set of settings that a Group has. For each key, the first
+/// non-default value wins. Settings that cannot be kept are described in `lost`.
 fn local_settings(genesis: &Genesis, members: &[Member<'_>], lost: &mut Vec<String>) -> BTreeMap<String, String> {
     let default = GroupConfig::default();
     let defaults = entries(&render_group_config(&default));
@@ -214,7 +220,8 @@ fn local_settings(genesis: &Genesis, members: &[Member<'_>], lost: &mut Vec<Stri
             config.min_block_generation_ms = default.min_block_generation_ms;
             config.tx_pool.expiration_seconds = default.tx_pool.expiration_seconds;
         }
-        // No new certificate has one of these keys. Without any, the group would be open to all.
+        // Keep one old key although no new certificate will match it, because an empty allow-list would open the group
+        // to everybody.
         if let Some(key) = config.sdk_allowlist.pop_first() {
             config.sdk_allowlist = [key].into();
             note("sdk_allowlist.public_key.N: applications get new keys; one old key keeps the group closed until you list the new ones".to_owned());
@@ -235,7 +242,7 @@ fn local_settings(genesis: &Genesis, members: &[Member<'_>], lost: &mut Vec<Stri
     settings
 }
 
-/// A name for Kubernetes, such as `agency-a` for `agencyA`.
+/// Converts a FISCO agency's name into a valid Kubernetes name, such as `agency-a` for `agencyA`.
 fn agency_name(old: &str) -> String {
     let mut spaced = String::new();
     for (before, c) in " ".chars().chain(old.chars()).zip(old.chars()).take(NAME_CHARACTERS) {
@@ -248,7 +255,7 @@ fn agency_name(old: &str) -> String {
     }
     spaced.truncate(NAME_CHARACTERS);
     let mut words: Vec<_> = spaced.split_whitespace().collect();
-    // YAML would read these as no text.
+    // YAML would read these names as booleans or null.
     let is_reserved = matches!(
         words[..],
         ["y" | "n" | "yes" | "no" | "on" | "off" | "true" | "false" | "null"]

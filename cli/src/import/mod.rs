@@ -1,11 +1,11 @@
-//! `althing import fisco`: manifests for a new consortium in the shape of a chain of FISCO BCOS 2.x.
+//! The `althing import fisco` command, which writes manifests for a new consortium with the same agencies, nodes,
+//! groups and settings as an existing FISCO BCOS 2.x chain.
 //!
 //! ```text
-//! folders ─▶ scan ─▶ settings: the node's own readers ─▶ chain: names, members ─▶ render ─▶ check as `up` does ─▶ new files
-//!            io                  pure                           pure               pure                             io
+//! folders ─▶ scan ─▶ settings (parse) ─▶ chain (names, members) ─▶ render ─▶ validate as `up` does ─▶ new files
 //! ```
 //!
-//! It reads configuration files and certificates, and never a key or a ledger.
+//! The command reads only configuration files and certificates, never a private key or a ledger.
 
 mod chain;
 mod render;
@@ -27,6 +27,7 @@ use crate::terminal::output::{self, Format};
 const NOT_CONVERTED: &str =
     "Keys and ledgers are not converted: every node and agency gets new keys, and every group begins at block 0.";
 
+/// The subcommands of `althing import`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Write manifests from the folders of FISCO BCOS 2.x's build_chain.sh or generator; keys and ledgers are not converted
@@ -76,7 +77,8 @@ pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     Ok(true)
 }
 
-/// `althing up` reads a whole folder, so even files of other names would mix with these.
+/// Writes the manifests into the folder `out`, which must be new or empty. `althing up` reads a whole folder, so any
+/// existing files would be mixed with them.
 fn write(out: &Path, files: &[SourceFile]) -> anyhow::Result<()> {
     let remedy = "name a new or empty folder with --out";
     let listed = fs::create_dir_all(out).and_then(|()| fs::read_dir(out));

@@ -1,4 +1,5 @@
-//! The manifests as text. They are written by hand because their comments matter.
+//! Renders the imported consortium as YAML manifests. The text is built without a serialiser, so that it can contain
+//! explanatory comments.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,7 @@ use super::settings::entries;
 
 const PAUSE: &str = "consensus.min_block_generation_time";
 
-/// `name` is that of the consortium and of its namespace.
+/// Renders all manifest files for the imported chain. `name` is used for both the consortium and its namespace.
 pub(super) fn files(chain: &Chain<'_>, name: &str) -> Vec<SourceFile> {
     let agencies = chain.agencies.iter().map(|(old, new)| {
         let head = head("Agency", new, name);
@@ -67,7 +68,8 @@ fn consortium(chain: &Chain<'_>, name: &str) -> String {
     )
 }
 
-/// The lines that all nodes share come first, and once.
+/// Renders `nodes.yaml`. Unconverted settings are listed in comments, and those common to all nodes appear only once,
+/// at the top.
 fn nodes(chain: &Chain<'_>, name: &str) -> String {
     let configs = || chain.nodes.iter().filter_map(|node| node.config);
     let is_shared = |line: &&String| configs().all(|config| config.lost.contains(line));
@@ -185,7 +187,7 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
     text + &map("  local:\n    settings:\n", "      ", &group.settings)
 }
 
-/// Up to and with `spec:`.
+/// Renders the start of a manifest, up to and including the line `spec:`.
 fn head(kind: &str, name: &str, namespace: &str) -> String {
     let version = althing_crds::API_VERSION;
     format!("apiVersion: {version}\nkind: {kind}\nmetadata:\n  name: {name}\n  namespace: {namespace}\nspec:\n")
@@ -195,7 +197,7 @@ fn documents(texts: impl Iterator<Item = String>) -> String {
     texts.collect::<Vec<_>>().join("---\n")
 }
 
-/// Nothing for an empty map.
+/// Renders `entries` as a YAML mapping below `heading`. Returns an empty string if there are no entries.
 fn map(heading: &str, indent: &str, entries: &BTreeMap<String, String>) -> String {
     titled(
         heading,
@@ -223,7 +225,8 @@ fn comment(text: &str) -> String {
     format!("# {}\n", printable(text))
 }
 
-/// Names and values come from other agencies. A line break in one, such as U+2028, would end its comment and begin a manifest.
+/// Escapes the non-printable characters of text that comes from other agencies' files. An unescaped line break, such as
+/// U+2028, could end a YAML comment and inject a manifest.
 pub(super) fn printable(text: &str) -> String {
     let escaped = |c: char| {
         if c.is_ascii_graphic() {

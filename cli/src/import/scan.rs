@@ -1,4 +1,7 @@
-//! Finds and reads the nodes below a folder. Both of FISCO's tools give a node a folder with `config.ini` and `conf`, at any depth.
+//! Searches a folder recursively for FISCO nodes, and reads their configuration and certificates.
+//!
+//! Both `build_chain.sh` and FISCO's generator give each node a folder that contains `config.ini` and `conf`, but at
+//! varying depths.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -14,21 +17,25 @@ use x509_parser::parse_x509_certificate;
 use super::render::printable;
 use super::settings::{self, Converted};
 
-/// Enough for agency, tool, package, host and node.
+/// The maximum folder depth of the search for nodes. It allows for nested folders by agency, tool, package, host and
+/// node.
 const DEPTH_MAX: usize = 8;
-/// Files and folders that are looked at.
+/// The maximum number of files and folders that the search visits before it fails.
 const ENTRIES_MAX: usize = 200_000;
 
+/// The result of searching a folder for FISCO nodes.
 #[derive(Debug, Default)]
 pub(super) struct Found {
-    /// Ordered by path, with `node10` after `node9`.
+    /// The node folders found, ordered by path with `node10` after `node9`.
     pub(super) nodes: Vec<NodeFolder>,
-    /// The certificates that the generator's agencies hand to each other.
+    /// The stand-alone node certificates (`cert_*.crt`), which agencies exchange when they use FISCO's generator.
     pub(super) certificates: Vec<Identity>,
     pub(super) warnings: Vec<String>,
     entries: usize,
 }
 
+/// The contents of one FISCO node's folder: its identity, its `config.ini`, and the genesis and configuration of each
+/// group.
 #[derive(Debug)]
 pub(super) struct NodeFolder {
     pub(super) identity: Identity,
@@ -36,13 +43,13 @@ pub(super) struct NodeFolder {
     pub(super) groups: Vec<(Converted<Genesis>, Converted<GroupConfig>)>,
 }
 
-/// The facts of a node's certificate.
+/// A FISCO node's nodeID and agency, as read from its certificate.
 #[derive(Debug)]
 pub(super) struct Identity {
-    /// The node's folder, or the certificate's file.
+    /// The path of the node's folder or of the stand-alone certificate, for use in messages.
     pub(super) origin: String,
     pub(super) node_id: NodeId,
-    /// The common name of the issuer.
+    /// The name of the node's agency, taken from the common name of the certificate's issuer.
     pub(super) agency: String,
 }
 
@@ -69,7 +76,7 @@ impl Found {
                 self.nodes.push(read_node(folder)?);
                 return Ok(());
             }
-            // The generator keeps its templates there.
+            // FISCO's generator keeps its templates in `tpl`, so that folder needs no warning.
             if !folder.ends_with("tpl") {
                 let folder = folder.display();
                 self.warnings.push(format!(
@@ -84,7 +91,7 @@ impl Found {
                 "more than {ENTRIES_MAX} files were found up to {}; name a folder with only the nodes",
                 folder.display()
             );
-            // A link may lead to a node twice, or in a circle.
+            // Symbolic links are not followed, because they could reach a node twice or form a cycle.
             if path.is_dir() && path.is_symlink() {
                 let link = path.display();
                 self.warnings.push(format!(
@@ -104,7 +111,7 @@ fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
     let file = folder.join("config.ini");
     let text = read(&file)?;
     let mut config = settings::node(&file.display().to_string(), &text)?;
-    // An absolute path is one of the node's own host.
+    // An absolute path refers to the node's original host, so fall back to `conf`.
     let below = |path: &str| {
         let found = Some(folder.join(path)).filter(|it| Path::new(path).is_relative() && it.is_dir());
         found.unwrap_or_else(|| folder.join("conf"))
@@ -112,7 +119,8 @@ fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
     let security = &config.value.security;
     let chain = &mut config.value.chain;
     let sm_certificate = below(&security.data_path).join(IdentityFiles::of(Cryptography::Sm).certificate);
-    // Before 2.5, only the files tell the edition.
+    // Before FISCO 2.5 there is no `sm_crypto` setting, and only the certificate files show that SM cryptography is
+    // used.
     let is_sm = chain.cryptography.sm_crypto() || !text.contains("sm_crypto");
     let certificate = if is_sm && sm_certificate.is_file() {
         chain.cryptography = Cryptography::Sm;
@@ -136,7 +144,8 @@ fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
     })
 }
 
-/// The first certificate of a file. Its key is on secp256k1 or SM2, and nothing is verified.
+/// Reads a node's identity from the first certificate in `file`, which has a secp256k1 or SM2 key. The certificate is
+/// not verified.
 fn read_identity(file: &Path, origin: &Path) -> anyhow::Result<Identity> {
     let text = read(file)?;
     let identity = || {
@@ -164,7 +173,7 @@ fn read_identity(file: &Path, origin: &Path) -> anyhow::Result<Identity> {
     })
 }
 
-/// Names and paths, with shorter names first.
+/// Lists the names and paths in a folder, sorted by name length and then by name, so that `node9` precedes `node10`.
 fn list(folder: &Path) -> anyhow::Result<Vec<(String, PathBuf)>> {
     let entries = fs::read_dir(folder).and_then(|entries| entries.collect::<Result<Vec<_>, _>>());
     let entries =
@@ -191,6 +200,6 @@ fn read(file: &Path) -> anyhow::Result<String> {
         bytes.len() <= FILE_BYTES_MAX,
         "{name} has more than {FILE_BYTES_MAX} bytes, unlike any file of a node; copy it from the node again"
     );
-    // Comments may be in a Chinese encoding.
+    // Decode leniently, because comments may use a Chinese encoding other than UTF-8.
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

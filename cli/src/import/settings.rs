@@ -1,6 +1,8 @@
-//! FISCO's INI files through the node's own readers, and a line for each setting that does not reach the manifests.
+//! Parses FISCO's INI files with Althing's own configuration parsers, and records each setting that cannot be carried
+//! over to the manifests.
 //!
-//! The readers refuse a whole file for one setting that the node lacks. Such a line is blanked, and the file is read again.
+//! The parsers reject a whole file if it has a single unsupported setting. This module therefore blanks the offending
+//! line and parses the file again, until it is accepted.
 
 use std::collections::BTreeMap;
 
@@ -13,19 +15,20 @@ use althing_types::genesis::{GenesisError, parse_genesis};
 use althing_types::ini_file::{IniError, IniFile};
 use anyhow::anyhow;
 
-/// Lines of one file that may be blanked; each costs a reading of the file.
+/// The maximum number of times that one file is parsed, with a further unsupported setting removed each time.
 const REFUSALS_MAX: usize = 200;
 const UNKNOWN: &str = "manifests have no such setting";
 
+/// A parsed FISCO configuration file, together with the settings that could not be converted.
 #[derive(Debug)]
 pub(super) struct Converted<T> {
     pub(super) file: String,
     pub(super) value: T,
-    /// `section.key=value: reason`, for each setting without a counterpart.
+    /// The settings that have no equivalent in the manifests, each formatted as `section.key=value: reason`.
     pub(super) lost: Vec<String>,
 }
 
-/// Why a section's key has no counterpart; none if it has one.
+/// A function that, given an INI section and key, returns why the setting cannot be converted, or `None` if it can.
 type Reason<'a> = &'a dyn Fn(&str, &str) -> Option<&'static str>;
 
 pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfig>> {
@@ -77,12 +80,15 @@ pub(super) fn group(file: &str, text: &str) -> anyhow::Result<Converted<GroupCon
     })
 }
 
-/// The node also accepts keys of FISCO's that it keeps nowhere. Those have no default, and of the others only limits and lists lack one.
+/// Returns whether the node uses a group setting, as opposed to accepting and ignoring it for compatibility with FISCO.
+///
+/// Ignored settings have no default. The only effective settings without a default are limits and lists, which are
+/// recognised by their section.
 fn has_effect(setting: &Setting) -> bool {
     setting.default.is_some() || ["flow_control", "retention", "sdk_allowlist"].contains(&setting.section)
 }
 
-/// The entries of a file that the node's writer made, by `section.key`.
+/// Parses INI text that Althing itself rendered into a map from `section.key` to value.
 pub(super) fn entries(text: &str) -> BTreeMap<String, String> {
     let file = IniFile::parse("", text).ok();
     let entries = file.iter().flat_map(IniFile::entries);
@@ -99,7 +105,7 @@ fn convert<T, E: Into<anyhow::Error>>(
 ) -> anyhow::Result<Converted<T>> {
     let whole = IniFile::parse(file, text)?;
     let mut lines: Vec<&str> = text.lines().collect();
-    // The reasons for values that have a counterpart and do not fit it, by line.
+    // For each supported setting whose value Althing does not accept, the explanation, by line number.
     let mut unfit = BTreeMap::new();
     for _ in 0..REFUSALS_MAX {
         let error: anyhow::Error = match parse(file, &lines.join("\n")) {
@@ -155,8 +161,9 @@ fn ini_error(error: &anyhow::Error) -> Option<&IniError> {
     }
 }
 
-/// Says that the default replaces a value that is good for FISCO. None for a mistake, and for identities and protections, which have no
-/// safe default.
+/// Returns a note that explains the replacement of a value that FISCO accepts but Althing does not. Returns `None` if
+/// the import must fail instead: for malformed values, and for identity and security settings, which have no safe
+/// default.
 fn substitute(section: &str, key: &str, found: &str, accepted: &str) -> Option<String> {
     let is_number = found.parse::<u64>().is_ok() && !key.contains('.');
     match (section, key) {
@@ -193,7 +200,7 @@ fn lost(file: &IniFile, unfit: &BTreeMap<usize, String>, reason: Reason<'_>) -> 
     lost
 }
 
-/// `node.N` for `node.7`.
+/// Replaces the numeric index of a list key with `N`, so that `node.7` becomes `node.N`. Other keys are unchanged.
 fn listed(key: &str) -> String {
     let prefix = key.rsplit_once('.').filter(|(_, index)| index.parse::<u32>().is_ok());
     prefix.map_or_else(|| key.to_owned(), |(prefix, _)| format!("{prefix}.N"))

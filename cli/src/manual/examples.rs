@@ -1,5 +1,7 @@
-//! The examples in `--help`, without the program's name. Each belongs to the command that it begins with, and the first three also to
-//! the program.
+//! The example command lines that `--help` shows, written without the program's name.
+//!
+//! Each example appears in the help of the subcommand that it begins with. The first three of a list also appear in the
+//! program's top-level help.
 
 use crate::status::Platform;
 

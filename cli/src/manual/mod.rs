@@ -1,4 +1,4 @@
-//! The help of both programs: an example for each command, shell completion and man pages.
+//! Adds usage examples, shell completion and man pages to the command lines of `althing` and `kubectl althing`.
 
 mod examples;
 
@@ -17,7 +17,7 @@ use crate::terminal::output;
 pub const GLOBAL_OPTIONS: &str = "Global options";
 /// The first argument with which `kubectl_complete-althing` asks for candidates.
 const COMPLETE: &str = "__complete";
-/// The examples that a program's own help shows; each command has the rest.
+/// The number of examples in a program's top-level help. A subcommand's help shows all of its examples.
 const FIRST_EXAMPLES: usize = 3;
 
 /// Parses the arguments of the process. Like `--help`, the commands `completion` and `man` are answered here, and end the process.
@@ -68,7 +68,8 @@ fn man(program: Command, matches: &ArgMatches) -> anyhow::Result<()> {
     written.with_context(|| format!("write the man pages to {}", folder.display()))
 }
 
-/// The commands or options that could follow, for kubectl: one on a line, then a directive. The last word is the unfinished one.
+/// Returns the subcommands or options that complete the last of `words`, in the format of kubectl's plugin completion:
+/// one on each line, followed by a directive.
 fn candidates(mut program: Command, words: &[String]) -> String {
     program.build();
     let (begun, before) = words.split_last().map_or(("", words), |(last, before)| (last, before));
@@ -86,7 +87,7 @@ fn candidates(mut program: Command, words: &[String]) -> String {
         .filter(|it| it.starts_with(begun))
         .map(|it| format!("{it}\n"))
         .collect();
-    // 4 offers no files; 0 leaves the word to the shell.
+    // Directive 4 disables file name completion, and 0 leaves the word to the shell's default completion.
     format!("{found}:{}\n", if found.is_empty() { 0 } else { 4 })
 }
 

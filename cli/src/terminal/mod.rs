@@ -1,4 +1,4 @@
-//! Output for people at a terminal: tables, line wrapping, colours and progress.
+//! Helpers for terminal output: tables, line wrapping, colours and progress indicators.
 
 pub mod output;
 pub mod paint;

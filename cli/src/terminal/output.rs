@@ -14,12 +14,13 @@ pub enum Format {
     Json,
 }
 
-/// Writes a text to standard output. A reader that went away (`althing status | head`) is no error.
+/// Writes text to standard output. A closed pipe, as in `althing status | head`, is not an error.
 pub fn text(text: &str) -> anyhow::Result<()> {
     is_read(text).map(drop)
 }
 
-/// As [`text`], for output without an end; false once the reader has gone.
+/// Writes text to standard output, and returns `false` if the reader has closed the pipe. Commands that stream output
+/// use this to know when to stop.
 pub fn is_read(text: &str) -> anyhow::Result<bool> {
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),

@@ -2,34 +2,35 @@
 
 use std::io::{IsTerminal, stdout};
 
-/// Paints words, or leaves them as they are.
+/// Applies ANSI colours to text, or leaves it unchanged if colours are disabled.
 #[derive(Clone, Copy, Debug)]
 pub struct Painter {
     is_on: bool,
 }
 
-/// The semantic colour of a word.
+/// The meaning of a piece of terminal output, which determines its colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// As the terminal has it.
+    /// Ordinary text, in the terminal's default colour.
     Plain,
-    /// A healthy state.
+    /// A healthy state, shown in green.
     Good,
-    /// It goes on by itself.
+    /// A transient state that should resolve without intervention, shown in yellow.
     Waiting,
-    /// A person is needed.
+    /// A problem that needs the user's attention, shown in red.
     Bad,
-    /// Secondary information.
+    /// Secondary information, shown dimmed.
     Dim,
-    /// A heading.
+    /// A heading, shown in bold.
     Strong,
 }
 
 impl Painter {
-    /// No colours.
+    /// A painter that never adds colours.
     pub const OFF: Self = Self { is_on: false };
 
-    /// Colours when standard output is a terminal and `NO_COLOR` is not set.
+    /// Returns a painter that uses colours if standard output is a terminal, unless `NO_COLOR` is set or `TERM` is
+    /// `dumb`.
     pub fn for_stdout() -> Self {
         let is_unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|value| value == "dumb");
@@ -38,7 +39,7 @@ impl Painter {
         }
     }
 
-    /// The text, painted.
+    /// Wraps `text` in the ANSI escape codes for `style`, if colours are enabled.
     pub fn paint(self, style: Style, text: &str) -> String {
         let code = match style {
             Style::Plain => return text.to_owned(),

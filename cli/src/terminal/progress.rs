@@ -5,12 +5,13 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// How often the moving line moves.
+/// The interval at which the spinner is redrawn.
 const TICK: Duration = Duration::from_millis(100);
-/// A shorter wait leaves no line: a start or a vote passes through many states, none of which needs a person.
+/// How long a wait must last before it is printed as a plain line. Starting a node or voting passes through many brief
+/// states that need no attention.
 const QUIET: Duration = Duration::from_secs(5);
 
-/// The progress of one command.
+/// Reports a command's progress on standard error: with a spinner on a terminal, and as plain lines otherwise.
 #[derive(Debug)]
 pub struct Progress {
     bar: Option<ProgressBar>,

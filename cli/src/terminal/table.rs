@@ -1,18 +1,18 @@
-//! Tables for people.
+//! Formats text tables with aligned columns for the terminal.
 
 use std::fmt;
 
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::elide_middle;
 
-/// Spaces between two columns.
+/// The number of spaces between two columns of a table.
 const GAP: usize = 2;
 /// The columns of names, which alone may be shortened.
 const NAMES: [&str; 7] = ["BRIDGE", "NODE", "EXTERNAL NODE", "OBJECT", "AGENCY", "NAME", "LEADER"];
 /// A shorter name tells too little.
 const NARROWEST: usize = 8;
 
-/// Columns under headers, as wide as their widest cell.
+/// A text table with a header row, in which each column is as wide as its widest cell.
 #[derive(Debug)]
 pub(crate) struct Table {
     headers: &'static [&'static str],
@@ -31,13 +31,14 @@ impl Table {
         self.painted_row(cells, 0, Style::Plain);
     }
 
-    /// A row whose cell in one column has a colour.
+    /// Adds a row in which the cell at index `column` is coloured with `style`.
     pub(crate) fn painted_row(&mut self, cells: Vec<String>, column: usize, style: Style) {
         let styled = |(position, cell)| (cell, if position == column { style } else { Style::Plain });
         self.rows.push(cells.into_iter().enumerate().map(styled).collect());
     }
 
-    /// The text, with the longest names shortened until it fits. Empty without rows.
+    /// Renders the table, shortening the longest names to fit it into `width` characters if possible. Returns an empty
+    /// string if the table has no rows.
     pub(crate) fn fitted(&self, width: usize, paint: Painter) -> String {
         if self.rows.is_empty() {
             return String::new();
@@ -78,7 +79,7 @@ impl fmt::Display for Table {
     }
 }
 
-/// A value, or a dash.
+/// Formats an optional value for a table cell, with `-` for `None`.
 pub(crate) fn or_dash(value: Option<impl fmt::Display>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }

@@ -1,15 +1,16 @@
-//! Sentences in columns.
+//! Wraps and shortens text to fit the width of a terminal.
 
 use crate::terminal::paint::{Painter, Style};
 
-/// The width that tables and lists fit into.
+/// The line width, in characters, that tables and lists are fitted to.
 pub const COLUMNS: usize = 80;
-/// The width of explanations.
+/// The line width, in characters, at which explanatory text is wrapped.
 pub const WIDTH: usize = 100;
-/// The width of the labels' column in a [`field`].
+/// The width, in characters, of the label column that [`field`] prints, including its indentation.
 const MARGIN: usize = 9;
 
-/// An indented label and its text, in lines of at most `width` characters; nothing for an empty text.
+/// Formats an indented label followed by `text`, wrapped to lines of at most `width` characters. Returns an empty
+/// string if `text` is empty.
 pub fn field(paint: Painter, label: &str, text: &str, width: usize) -> String {
     let lines = text.lines().flat_map(|line| wrap(line, width - MARGIN));
     let lines = lines.enumerate().map(|(position, line)| {
@@ -20,7 +21,8 @@ pub fn field(paint: Painter, label: &str, text: &str, width: usize) -> String {
     lines.collect()
 }
 
-/// The lines of a text, none longer than `width` characters: broken at spaces, and within a word only when it alone is longer.
+/// Wraps text into lines of at most `width` characters. Lines break at white space, and inside a word only if that word
+/// is longer than a line.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let width = width.max(1);
     let mut lines = vec![];

@@ -27,7 +27,7 @@ pub(super) struct Checks<'a> {
     pub(super) bundle: &'a NamespaceManifests,
 }
 
-/// The refusals of one object.
+/// Collects the error messages that explain why one object of a bundle cannot be imported.
 struct Refusals {
     object: String,
     all: Vec<String>,
@@ -51,7 +51,8 @@ impl Refusals {
         self.all.push(obstacle.message);
     }
 
-    /// Parses a certificate, and records a refusal if it is malformed or outside its dates.
+    /// Parses a certificate, and records an error if it is malformed, expired or not yet valid. Returns `None` only if
+    /// it is malformed.
     fn certificate(&mut self, pem: &str, context: ImportContext<'_>) -> Option<CertificateFacts> {
         const CERTIFICATE: &str = "spec.external.certificate";
         let found = match first(pem) {
@@ -116,7 +117,8 @@ impl Checks<'_> {
         let key = certificate.and_then(|(_, facts)| facts.key());
         check_same_key(known, key, &mut found);
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
-        // First contact: the registrar confirms the request by its fingerprint, over another channel.
+        // An agency that has no certificate yet cannot attest anything. The registrar authenticates its signing request
+        // out of band instead, by comparing the fingerprint.
         let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
         if !is_first {
             let before = Baseline { key, newest };
@@ -217,7 +219,8 @@ impl Checks<'_> {
         }
     }
 
-    /// The certificate is under one of the chain certificates that are trusted here, where any is known.
+    /// Records an error in `found` unless the certificate `pem` was issued by one of the consortium's trusted root
+    /// (chain) certificates. Skips the check if the namespace knows no root yet.
     fn check_trusted(&self, consortium: &str, pem: &str, found: &mut Refusals) {
         let Some(known) = self.context.known.consortiums.get(consortium) else {
             return;
@@ -244,7 +247,7 @@ impl Checks<'_> {
         }
     }
 
-    /// The certificate of an external agency, from the bundle or else from the namespace.
+    /// Returns the PEM certificate of an external agency, taken from the bundle or, failing that, from the namespace.
     fn issuer(&self, agency: &str) -> Option<&str> {
         let of_bundle = self.bundle.agencies.get(agency);
         let of_bundle = of_bundle.and_then(|agency| agency.spec.external.as_ref()?.certificate.as_deref());
@@ -254,7 +257,7 @@ impl Checks<'_> {
         of_bundle.or(accepted)
     }
 
-    /// The agency of a Node according to the bundle, or else to the namespace.
+    /// Returns the name of the agency that owns a Node, according to the bundle or, failing that, the namespace.
     fn owner(&self, node: &str) -> Option<&str> {
         let found = self
             .bundle
@@ -264,7 +267,8 @@ impl Checks<'_> {
         Some(found.spec.agency.as_str())
     }
 
-    /// An identity is written once and runs at most once.
+    /// Records an error in `found` if the bundle changes the nodeID of an existing Node, or uses the nodeID of a Node
+    /// with another name.
     fn known_id(&self, name: &NodeName, external: &ExternalNode, found: &mut Refusals) {
         const ID: &str = "spec.external.nodeId";
         let Some(id) = external_id(external) else { return };
@@ -292,7 +296,7 @@ impl Checks<'_> {
     }
 }
 
-/// The account is the one that the certificate names.
+/// Records an error in `found` if the agency declares a different governance account from the one in its certificate.
 fn check_same_account(external: &ExternalAgency, certificate: &CertificateFacts, found: &mut Refusals) {
     let (Some(signed), Some(stated)) = (certificate.governance_account, &external.governance_account) else {
         return;
@@ -303,7 +307,7 @@ fn check_same_account(external: &ExternalAgency, certificate: &CertificateFacts,
     }
 }
 
-/// The key is the one that is known under this name.
+/// Records an error in `found` if the namespace already knows this agency with a public key other than `key`.
 fn check_same_key(known: Option<&Agency>, key: Option<PublicKey>, found: &mut Refusals) {
     let known = known.and_then(|known| known.status.as_ref()?.certificate.as_deref());
     let known = known.and_then(|pem| first(pem).ok()?.key());
@@ -334,7 +338,8 @@ fn known_id(node: &Node) -> Option<NodeId> {
     external.or_else(reported)
 }
 
-/// Block 0 is immutable, so an existing group must have the same genesis in the bundle.
+/// Records an error in `found` for each genesis field in which the bundle's `group` differs from the existing Group
+/// `known`. A genesis is immutable.
 fn check_same_genesis(known: &Group, group: &Group, found: &mut Refusals) {
     let fixed = |group: &Group| {
         let mut genesis = group.spec.genesis.clone();

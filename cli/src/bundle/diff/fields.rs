@@ -1,4 +1,4 @@
-//! A spec → its fields, each by its path and in the words in which people compare it.
+//! Flattens a manifest's `spec` into a map from field paths to readable values, and compares two such maps.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +9,21 @@ use serde_json::Value;
 use super::FieldChange;
 use crate::bundle::facts::describe_checkpoint;
 
-/// Fields that identify the entries of a list.
+/// The names of the fields whose value identifies a list entry in a field path, as in `seats[agency-a]`. An entry that
+/// has none of them is identified by its index.
 const KEYS: [&str; 5] = ["group", "agency", "node", "key", "address"];
 
+/// The value of one field of a manifest, in full and in its display form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Field {
-    /// As it is written, without white space around it.
+    /// The field's full value, with surrounding white space removed.
     raw: String,
-    /// As it is shown: a certificate by its fingerprint.
+    /// The value as displayed. Long values are abbreviated: a certificate, for example, is shown by its fingerprint.
     shown: String,
 }
 
-/// The non-empty fields of a spec, by path.
+/// Flattens a manifest's `spec` into its leaf fields, keyed by paths such as `spec.external.address`. Null values and
+/// empty lists are omitted.
 pub(crate) fn fields(spec: &Value) -> BTreeMap<String, Field> {
     let mut found = BTreeMap::new();
     flatten(spec, "spec", &mut found);
@@ -90,7 +93,7 @@ fn shown(name: &str, raw: &str) -> String {
     short.unwrap_or_else(|| raw.to_owned())
 }
 
-/// The fields in which two specs differ, in their order.
+/// Returns the fields that were added, changed or removed between two flattened specs, sorted by path.
 pub(crate) fn differences(before: &BTreeMap<String, Field>, after: &BTreeMap<String, Field>) -> Vec<FieldChange> {
     let mut names: Vec<_> = before.keys().chain(after.keys()).collect();
     names.sort();

@@ -1,4 +1,5 @@
-//! Compares a bundle with a namespace: objects are added, changed, unchanged or refused. Pure.
+//! Compares a bundle with the objects of a namespace, and classifies each object of the bundle as added, changed,
+//! unchanged or refused. This module performs no I/O.
 
 mod check;
 mod fields;
@@ -17,31 +18,31 @@ use self::check::Checks;
 use self::fields::Field;
 use crate::terminal::wrap::{WIDTH, wrap};
 
-/// Columns a value has at least, however long its field's name is.
+/// The minimum width, in terminal columns, to which a value in the diff is wrapped, however long the field names are.
 const VALUE_WIDTH_MIN: usize = 40;
-/// The start of the paths of a Group's accounts, which may be thousands.
+/// The path prefix of a Group's genesis accounts. There may be thousands, so the text output truncates these fields.
 const ACCOUNTS: &str = "spec.genesis.accounts[";
-/// The fields of accounts that the text shows.
+/// The maximum number of genesis account fields that the text output lists for one Group.
 const ACCOUNT_FIELDS_MAX: usize = 30;
 
 /// The outcome of an import for one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Outcome {
-    /// It is not here yet.
+    /// The object does not exist in the namespace yet.
     Added,
-    /// It is here with other fields.
+    /// The object exists in the namespace, and the import would change its fields.
     Changed,
-    /// It is here as it is.
+    /// The object exists in the namespace, and the import would leave it unchanged.
     Same,
-    /// It is not accepted.
+    /// The object failed validation, which prevents the whole bundle from being imported.
     Refused,
 }
 
-/// One field of an object, before and after.
+/// A field whose value differs between the namespace and the bundle.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FieldChange {
-    /// Its path, from `spec` on.
+    /// The field's path, such as `spec.external.address`.
     pub field: String,
     /// The value in the namespace, if set.
     pub before: Option<String>,
@@ -52,14 +53,15 @@ pub struct FieldChange {
 /// The effect that applying a bundle would have on one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Change {
-    /// `Kind/name`.
+    /// The affected object, written as `Kind/name`.
     pub(super) object: String,
     pub(super) outcome: Outcome,
     /// The fields that are added, changed or removed.
     pub(super) fields: Vec<FieldChange>,
-    /// Each names the object, the field, the value found and the accepted values.
+    /// The reasons why the object cannot be imported. Each message names the object, the field, the value found and the
+    /// accepted values.
     pub(super) refusals: Vec<String>,
-    /// Dangers that do not keep it from being imported.
+    /// Warnings about the object that do not prevent the import.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) warnings: Vec<String>,
 }
@@ -69,13 +71,15 @@ pub(super) struct Change {
 pub(super) struct ImportContext<'a> {
     /// The namespace's current objects, including statuses.
     pub(super) known: &'a NamespaceManifests,
-    /// Groups that are accepted though no own agency or node is in them yet.
+    /// The groups named with `--join`, which are accepted although none of this namespace's agencies or nodes is in
+    /// them yet.
     pub(super) joins: &'a [String],
-    /// The moment of the reader.
+    /// The current time, against which the validity periods of certificates are checked.
     pub(super) now: Timestamp,
 }
 
-/// Every object of the bundle, agencies first, in the order in which they would be applied.
+/// Returns the effect that an import would have on each object of the bundle, in the order of application: Agencies,
+/// Nodes, Groups.
 pub(super) fn diff(context: ImportContext<'_>, bundle: &Manifests) -> Vec<Change> {
     let mut changes = vec![];
     for found in bundle.namespaces.values() {
@@ -160,13 +164,14 @@ impl Change {
         }
     }
 
-    /// Whether it would be written.
+    /// Returns whether an import would write this object, because it is new or changed.
     pub(super) fn is_written(&self) -> bool {
         matches!(self.outcome, Outcome::Added | Outcome::Changed)
     }
 }
 
-/// As people read it: fields that go with `-`, fields that come with `+`.
+/// Formats the changes as a diff for the terminal, with `-` before old values, `+` before new values and `!` before
+/// warnings and errors.
 pub(super) fn text(changes: &[Change]) -> String {
     let mut all = String::new();
     for change in changes {
@@ -212,7 +217,7 @@ pub(super) fn text(changes: &[Change]) -> String {
     all
 }
 
-/// A field's path without the common prefix.
+/// Shortens a field's path for display by removing the prefix `spec.external.` or `spec.`.
 fn label(field: &str) -> &str {
     let short = field.strip_prefix("spec.external.");
     short.or_else(|| field.strip_prefix("spec.")).unwrap_or(field)

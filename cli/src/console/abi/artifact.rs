@@ -1,4 +1,4 @@
-//! The files of compilers: solc's `.abi` and `.bin`, and the JSON artifacts of Foundry and Hardhat.
+//! Reads compiled contracts from solc's `.abi` and `.bin` files, and from the JSON artifacts of Foundry and Hardhat.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use alloy_primitives::hex;
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-/// Contracts of a folder that tab completion reads.
+/// The maximum number of contract files that are read from a folder for tab completion.
 const COMPLETED_MAX: usize = 256;
 
 /// A compiled contract.
@@ -18,15 +18,16 @@ pub(crate) struct Artifact {
     /// The file's name without its extension.
     pub name: String,
     pub abi: JsonAbi,
-    /// The ABI without white space, for the name service.
+    /// The ABI as compact JSON, the form in which it is registered with the contract name service (CNS).
     pub abi_text: String,
     file: PathBuf,
-    /// The hex digits in a JSON artifact.
+    /// The creation bytecode in hex, if the file is a JSON artifact that contains it.
     pub(super) bytecode: Option<String>,
 }
 
 impl Artifact {
-    /// Reads the file that `word` names, or else the contract of that name in `folder`.
+    /// Loads a compiled contract. `word` is either the path of an `.abi`, `.bin` or `.json` file, or the name of a
+    /// contract in `folder`.
     pub(crate) fn find(folder: &Path, word: &str) -> anyhow::Result<Self> {
         let given = Path::new(word);
         let file = match given.extension().and_then(|extension| extension.to_str()) {
@@ -70,7 +71,8 @@ impl Artifact {
         })
     }
 
-    /// The creation code: from the artifact, or else from the `.bin` file beside the ABI.
+    /// Returns the creation bytecode from the JSON artifact, or else from the `.bin` file next to the ABI. Fails if the
+    /// bytecode is missing, empty or has unlinked libraries.
     pub(crate) fn code(&self) -> anyhow::Result<Vec<u8>> {
         let name = &self.name;
         let file = self.file.with_extension("bin");
@@ -91,7 +93,8 @@ impl Artifact {
     }
 }
 
-/// The names of a folder's contracts, each with those of its functions. Other files are skipped.
+/// Returns the function names of each compiled contract in `folder`, keyed by contract name. Files that are not
+/// contracts are skipped.
 pub(crate) fn functions_by_contract(folder: &Path) -> BTreeMap<String, Vec<String>> {
     let files = fs::read_dir(folder).into_iter().flatten().flatten();
     let names = files.filter_map(|file| {

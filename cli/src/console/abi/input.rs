@@ -1,4 +1,5 @@
-//! From typed words to the input of a call or a creation. Pure.
+//! ABI-encodes the arguments that the user typed into the input of a contract call or deployment. This module performs
+//! no I/O.
 
 use alloy_dyn_abi::DynSolValue;
 use alloy_json_abi::{Function, JsonAbi, Param};
@@ -8,7 +9,10 @@ use anyhow::{anyhow, bail, ensure};
 use super::{hashes, resolve, selector, value};
 use crate::console::escape::truncated;
 
-/// The creation code with the constructor's arguments. Fails if the code was compiled for the other `evmHash`.
+/// Builds the input of a deployment: the bytecode followed by the constructor's arguments, parsed from `words`.
+///
+/// Fails if the arguments do not match, or if the code was compiled for a different hash function from the group's
+/// `hash` (the genesis field `evmHash`).
 pub(crate) fn creation(abi: &JsonAbi, code: &[u8], words: &[&str], hash: HashFn) -> anyhow::Result<Vec<u8>> {
     let has_selectors = |hash: HashFn| {
         let has = |function: &Function| {
@@ -27,7 +31,8 @@ pub(crate) fn creation(abi: &JsonAbi, code: &[u8], words: &[&str], hash: HashFn)
     Ok([code, &arguments].concat())
 }
 
-/// The one function of this name or signature that takes the words, and the input of its call.
+/// Selects the function with the given name or signature that accepts the arguments in `words`, and returns it with the
+/// encoded call data. Fails unless exactly one overload matches.
 pub(crate) fn invocation<'a>(
     abi: &'a JsonAbi,
     name: &str,

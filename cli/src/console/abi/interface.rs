@@ -1,4 +1,7 @@
-//! An ABI that is prepared for decoding many calls and events, under both values of `evmHash`. Pure.
+//! A contract's ABI, indexed by selector and topic so that many calls and events can be decoded quickly.
+//!
+//! The index covers both hash functions that a group's EVM may use (`evmHash`): Keccak-256 and SM3. This module
+//! performs no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,31 +16,33 @@ use super::output::{Shown, event_values, reason, show, values};
 use super::{Artifact, Log, hashes, invocation, is_view, selector};
 use crate::console::escape::plain;
 
-/// Arrays and tuples of one signature. Decoding recurses as deep as they nest.
+/// The maximum number of arrays and tuples in one signature. Entries with more are ignored, because the decoder
+/// recurses once for each level of nesting.
 const BRACKETS_MAX: usize = 64;
-/// The end of a contract's code that identifies it: solc puts the hash of its sources there.
+/// The number of bytes at the end of a contract's code that are compared to identify it. solc stores the hash of the
+/// source metadata there.
 const TAIL_BYTES: usize = 43;
 
-/// A parameter with its value. Only `value` is not escaped.
+/// A decoded parameter of a call, result or event. All fields except `value` have their control characters escaped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Field {
-    /// Empty if the ABI has none.
+    /// The parameter's name; empty if the ABI does not name it.
     pub name: String,
-    /// Solidity's type.
+    /// The parameter's Solidity type, such as `uint256`.
     pub kind: String,
     pub text: String,
-    /// Integers are strings.
+    /// The decoded value as JSON, with integers as decimal strings.
     pub value: Value,
 }
 
-/// A call or an event.
+/// A decoded function call or event: its name and its parameters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decoded {
     pub name: String,
     pub fields: Vec<Field>,
 }
 
-/// A function that changes nothing.
+/// A `view` or `pure` function of a contract, which can be called without a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadFunction {
     pub name: String,
@@ -46,25 +51,27 @@ pub struct ReadFunction {
     pub inputs: Vec<(String, String)>,
 }
 
-/// The evidence that a file describes a contract, from the weakest.
+/// How strongly an ABI file matches a deployed contract. The variants are ordered from the weakest match to the
+/// strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fit {
-    /// The code has the selectors of all its functions, which are this many.
+    /// The deployed code contains the selector of every function in the ABI. The value is the number of functions.
     Functions(usize),
-    /// The file also has the end of the code.
+    /// All selectors match, and the file's bytecode also contains the metadata hash at the end of the deployed code.
     Code,
-    /// The file names the address.
+    /// The ABI file records a deployment at the contract's address.
     Address,
 }
 
 /// A contract's functions, events and errors.
 #[derive(Debug)]
 pub struct Interface {
-    /// Escaped.
+    /// The contract's name, with control characters escaped.
     pub name: String,
     pub(super) abi: JsonAbi,
     functions: BTreeMap<[u8; 4], Function>,
-    /// By first topic and number of topics, in which the `Transfer` of ERC-20 and that of ERC-721 differ.
+    /// The events and the hash function of their signature, keyed by first topic and number of topics. The number
+    /// distinguishes ERC-20's `Transfer` from ERC-721's.
     events: BTreeMap<(B256, usize), (Event, HashFn)>,
     creation: Vec<u8>,
     addresses: Vec<Address>,
@@ -101,7 +108,11 @@ impl Interface {
         }
     }
 
-    /// Reads a plain ABI, or an artifact of Foundry, Hardhat or Truffle. The text may be hostile.
+    /// Parses a plain JSON ABI, or an artifact of Foundry, Hardhat or Truffle. The text may be untrusted.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text is not JSON or contains no valid ABI.
     pub fn parse(name: &str, text: &str) -> anyhow::Result<Self> {
         let json: Value = serde_json::from_str(text).context("it is not JSON")?;
         let artifact = Artifact::of_json(Path::new(""), &json)?;
@@ -119,12 +130,13 @@ impl Interface {
         })
     }
 
-    /// The addresses that its file names.
+    /// Returns the deployment addresses that are recorded in the contract's artifact.
     pub fn addresses(&self) -> &[Address] {
         &self.addresses
     }
 
-    /// Finds the interface that best describes the contract with this code.
+    /// Finds the interface that best matches the contract with the given address and code. Returns the strength of the
+    /// match and the interface's index in `among`, or `None` if none matches.
     pub fn best<'a>(among: impl Iterator<Item = &'a Self>, address: Address, code: &[u8]) -> Option<(Fit, usize)> {
         let pushed = pushed_numbers(code);
         let tail = code.last_chunk::<TAIL_BYTES>();
@@ -137,7 +149,8 @@ impl Interface {
                 .functions
                 .keys()
                 .filter(|it| pushed.contains(&u32::from_be_bytes(**it)));
-            // A factory's code contains that of its products, so the tail alone would not tell them apart.
+            // A factory's code contains the code of the contracts that it creates, so the metadata hash alone would not
+            // distinguish them.
             (count > 0 && found.count() >= count).then(|| {
                 let has_tail =
                     tail.is_some_and(|tail| interface.creation.windows(TAIL_BYTES).rev().any(|it| it == tail));
@@ -154,12 +167,13 @@ impl Interface {
         self.functions.get(input.first_chunk::<4>()?)
     }
 
-    /// The name of the function that an input begins with.
+    /// Returns the name of the function whose selector starts the call data, or `None` if the selector is unknown.
     pub fn function_name(&self, input: &[u8]) -> Option<String> {
         self.function(input).map(|function| plain(&function.name))
     }
 
-    /// The function and the arguments of an input.
+    /// Decodes call data into the function's name and arguments. Returns `None` if the selector is unknown or the
+    /// arguments are malformed.
     pub fn call(&self, input: &[u8]) -> Option<Decoded> {
         let function = self.function(input)?;
         Some(Decoded {
@@ -168,7 +182,8 @@ impl Interface {
         })
     }
 
-    /// The constructor's arguments, if the input begins with this contract's code.
+    /// Decodes the constructor's arguments from the input of a deployment. Returns `None` unless the input is this
+    /// contract's bytecode followed by valid arguments.
     pub fn creation(&self, input: &[u8]) -> Option<Decoded> {
         let arguments = input
             .strip_prefix(&*self.creation)
@@ -183,11 +198,13 @@ impl Interface {
         })
     }
 
-    /// The values that the call with this input returned.
+    /// Decodes `output` as the return values of the function that `input` called. Returns `None` if the function is
+    /// unknown or the output is malformed.
     pub fn result(&self, input: &[u8], output: &[u8]) -> Option<Vec<Field>> {
         fields(&self.function(input)?.outputs, output)
     }
 
+    /// Decodes a log as one of this contract's events. Returns `None` if it matches none of them.
     pub fn event(&self, log: &Log) -> Option<Decoded> {
         let (event, hash) = self.events.get(&(*log.topics.first()?, log.topics.len()))?;
         let pairs = event.inputs.iter().zip(event_values(event, log, *hash)?);
@@ -199,7 +216,7 @@ impl Interface {
         })
     }
 
-    /// Ascending by name.
+    /// Returns the contract's `view` and `pure` functions, sorted by name.
     pub fn read_functions(&self) -> impl Iterator<Item = ReadFunction> {
         let input = |input: &Param| (plain(&input.name), plain(&input.selector_type()));
         self.abi
@@ -212,13 +229,19 @@ impl Interface {
             })
     }
 
-    /// The input for a function's name or signature, with arguments as the console takes them.
+    /// Encodes a call of the function with the given name or signature. `words` are the arguments in the console's
+    /// syntax.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless exactly one function matches the name and the arguments.
     pub fn encode(&self, function: &str, words: &[&str], hash: HashFn) -> anyhow::Result<Vec<u8>> {
         Ok(invocation(&self.abi, function, words, hash)?.1)
     }
 }
 
-/// Explains the output of a failed call by the first interface that knows the error, or else in hex; `None` if it is empty.
+/// Describes the revert data of a failed call. Custom errors are decoded with the first interface that declares them,
+/// and unknown data is shown in hex. Returns `None` if `output` is empty.
 pub fn revert_reason<'a>(interfaces: impl Iterator<Item = &'a Interface>, output: &[u8]) -> Option<String> {
     let plainly = reason(&JsonAbi::new(), output)?;
     if !plainly.starts_with("0x") {
@@ -246,7 +269,8 @@ fn field(name: &str, kind: &str, Shown { text, json }: Shown) -> Field {
     }
 }
 
-/// The operands of `PUSH1` to `PUSH4`. A selector with leading zeros is pushed without them.
+/// Returns 0 and the operands of all `PUSH1` to `PUSH4` instructions in EVM bytecode, which include the contract's
+/// function selectors. Short pushes count because compilers drop a selector's leading zero bytes.
 fn pushed_numbers(mut code: &[u8]) -> BTreeSet<u32> {
     let mut numbers = BTreeSet::from([0]);
     while let [opcode, rest @ ..] = code {

@@ -1,4 +1,8 @@
-//! Users' contracts, described by a compiler's ABI.
+//! Encodes and decodes contract calls with an ABI that is loaded at run time.
+//!
+//! `artifact` reads the files of compilers, `value` and `input` encode what the user typed, and `output` decodes
+//! results, events and revert reasons. `interface` and `system` provide indexed ABIs for the web console. An ABI may
+//! come from the chain, so it is treated as untrusted.
 
 mod artifact;
 mod input;
@@ -21,13 +25,15 @@ use alloy_json_abi::{Function, JsonAbi, StateMutability};
 use althing_crypto::{HashFn, SmSuite, StandardSuite, Suite};
 use anyhow::{Context, ensure};
 
-/// Values that the fixed-size arrays and tuples of one type may have. The decoder allocates them before it reads any data.
+/// The maximum number of values that one ABI type may expand to through fixed-size arrays and tuples. The limit is
+/// needed because the decoder allocates them before it reads any data.
 const TYPE_VALUES_MAX: usize = 65_536;
 
-/// Code that returns the hash of no bytes by the opcode `KECCAK256`, and so tells a group's `evmHash`.
+/// EVM bytecode that returns the result of the `KECCAK256` opcode for empty input. Running it reveals whether a group's
+/// EVM hashes with Keccak-256 or SM3 (`evmHash`).
 pub const HASH_PROBE: &str = "0x600060002060005260206000f3";
 
-/// Both values of `evmHash`.
+/// Returns the two hash functions that a group's EVM may use (`evmHash`): Keccak-256 and SM3.
 pub fn hashes() -> [HashFn; 2] {
     [StandardSuite.hash_fn(), SmSuite.hash_fn()]
 }
@@ -42,12 +48,12 @@ pub(super) fn parse(json: &str) -> anyhow::Result<JsonAbi> {
     JsonAbi::from_json_str(json).context("it is not an ABI in JSON")
 }
 
-/// Whether the function changes nothing. Old ABIs' `constant` is read as `view`.
+/// Returns whether the function is `view` or `pure`. The `constant` flag of old ABIs counts as `view`.
 pub(super) const fn is_view(function: &Function) -> bool {
     matches!(function.state_mutability, StateMutability::View | StateMutability::Pure)
 }
 
-/// The type of a parameter, unless it is too large to decode.
+/// Resolves the Solidity type of an ABI parameter. Fails if the type is invalid or too large to decode safely.
 fn resolve(parameter: &impl Specifier<DynSolType>) -> anyhow::Result<DynSolType> {
     let resolved = parameter.resolve()?;
     ensure!(
@@ -57,7 +63,8 @@ fn resolve(parameter: &impl Specifier<DynSolType>) -> anyhow::Result<DynSolType>
     Ok(resolved)
 }
 
-/// Each array and tuple is a value too, and a dynamic array has one item.
+/// Counts the values that the decoder allocates for a type before it reads any data. Each array and tuple counts as a
+/// value itself, and a dynamic array is counted with one element.
 fn count_values(of: &DynSolType) -> usize {
     match of {
         DynSolType::Array(item) => count_values(item).saturating_add(1),

@@ -1,4 +1,4 @@
-//! Results, events and reasons of reverts, decoded and escaped. Pure.
+//! Decodes return values, events and revert reasons, and escapes them for display. This module performs no I/O.
 
 use alloy_dyn_abi::{DynSolType, DynSolValue};
 use alloy_json_abi::{Event, JsonAbi, Param};
@@ -11,10 +11,11 @@ use serde_json::{Value, json};
 use super::{TYPE_VALUES_MAX, count_values, hashes, resolve, selector};
 use crate::console::escape::{plain, quoted};
 
-/// A word is one value, and may lie in some arrays and tuples that take no word of their own.
+/// The number of values that the decoder may allocate for each 32-byte word of data. It exceeds 1 because the arrays
+/// and tuples around a value need not occupy words of their own.
 const VALUES_PER_WORD: usize = 4;
 
-/// A log of a receipt.
+/// An event log in a transaction receipt.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Log {
     pub address: Address,
@@ -22,14 +23,14 @@ pub struct Log {
     pub data: Bytes,
 }
 
-/// Something decoded: one escaped line for people, and JSON for scripts.
+/// A decoded value or event in both output formats: one line of escaped text, and JSON.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Shown {
     pub text: String,
     pub json: Value,
 }
 
-/// The values in a function's output; `None` if it does not fit the parameters.
+/// Decodes a function's output as a tuple of `parameters`. Returns `None` if the data does not match them.
 pub(crate) fn returned(parameters: &[Param], output: &[u8]) -> Option<Shown> {
     Some(show(&DynSolValue::Tuple(values(parameters, output)?)))
 }
@@ -39,7 +40,8 @@ pub(super) fn values(parameters: &[Param], data: &[u8]) -> Option<Vec<DynSolValu
     decode(types.collect::<Option<_>>()?, data)
 }
 
-/// A log by the event of the ABI that it fits, or else raw. The text names the emitter unless it is `called`.
+/// Decodes a log with the matching event of the ABI, or shows its raw topics and data if none matches. The text names
+/// the emitting contract unless that is `called`.
 pub(crate) fn event(abi: &JsonAbi, log: &Log, called: Address, hash: HashFn) -> Shown {
     let decoded = abi
         .events()
@@ -67,7 +69,8 @@ pub(crate) fn event(abi: &JsonAbi, log: &Log, called: Address, hash: HashFn) -> 
     shown
 }
 
-/// In the order of the event's parameters.
+/// Decodes a log's indexed and non-indexed values, in the order of the event's parameters. Returns `None` if the log is
+/// not an instance of `event`.
 pub(super) fn event_values(event: &Event, log: &Log, hash: HashFn) -> Option<Vec<Shown>> {
     let (first, topics) = log.topics.split_first()?;
     let (indexed, body): (Vec<_>, Vec<_>) = event.inputs.iter().partition(|input| input.indexed);
@@ -83,7 +86,7 @@ pub(super) fn event_values(event: &Event, log: &Log, hash: HashFn) -> Option<Vec
         }
         let topic = topics.next()?;
         match resolve(input).ok()? {
-            // A topic holds only the hash of these.
+            // For an indexed parameter of these types, the topic holds only the hash of the value.
             DynSolType::String
             | DynSolType::Bytes
             | DynSolType::Array(_)
@@ -95,7 +98,8 @@ pub(super) fn event_values(event: &Event, log: &Log, hash: HashFn) -> Option<Vec
     values.map(|value| value.as_ref().map(show)).collect()
 }
 
-/// Explains the output of a failed call, on one escaped line; `None` if it is empty.
+/// Describes the revert data of a failed call in one escaped line: an `Error(string)`, a `Panic`, a custom error of
+/// `abi`, or else hex. Returns `None` if `output` is empty.
 pub(crate) fn reason(abi: &JsonAbi, output: &[u8]) -> Option<String> {
     let decoded = output.split_first_chunk::<4>().and_then(|(found, data)| {
         let is = |signature: &str| hashes().into_iter().any(|hash| selector(hash, signature) == *found);
@@ -111,7 +115,8 @@ pub(crate) fn reason(abi: &JsonAbi, output: &[u8]) -> Option<String> {
     decoded.or_else(|| (!output.is_empty()).then(|| hex::encode_prefixed(output)))
 }
 
-/// The words that the decoder may still read, and the values that it may still allocate.
+/// The remaining budget for decoding untrusted ABI data: how many 32-byte words may still be read, and how many values
+/// allocated.
 struct Room {
     words: usize,
     values: usize,
@@ -127,8 +132,11 @@ fn decode(types: Vec<DynSolType>, data: &[u8]) -> Option<Vec<DynSolValue>> {
     }
 }
 
-/// Walks a sequence, and fails once it has read more words than the data has. Offsets that point to the same bytes could otherwise make
-/// the decoder unfold some kilobytes into gigabytes. Returns the size of the sequence's head.
+/// Checks that a sequence of `types` can be decoded from `data` within the budget `left`. Returns the size in bytes of
+/// the sequence's head, or `None` if the budget is exceeded or an offset is invalid.
+///
+/// Without this check, offsets that point to the same bytes could make the decoder expand a few kilobytes into
+/// gigabytes.
 fn has_room<'a>(types: impl Iterator<Item = &'a DynSolType>, data: &[u8], left: &mut Room) -> Option<usize> {
     let mut head = 0;
     for of in types {
@@ -163,14 +171,16 @@ fn value_has_room(of: &DynSolType, data: &[u8], left: &mut Room) -> Option<usize
     Some(32)
 }
 
-/// The first word, as an offset or a length.
+/// Reads the first 32-byte word of `data` as an offset or a length. Returns `None` if the word is missing or overflows
+/// `usize`.
 fn length(data: &[u8]) -> Option<usize> {
     alloy_primitives::U256::from_be_bytes(*data.first_chunk::<32>()?)
         .try_into()
         .ok()
 }
 
-/// Integers are strings in JSON, whose readers round large numbers.
+/// Formats a decoded value as text and as JSON. Integers become JSON strings, because many JSON parsers round large
+/// numbers.
 pub(super) fn show(value: &DynSolValue) -> Shown {
     let word = |text: String| (text.clone(), json!(text));
     let list = |open: char, items: &[DynSolValue], close: char| {

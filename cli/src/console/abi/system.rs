@@ -1,4 +1,5 @@
-//! The interfaces of the ledger's own contracts, with the names of their parameters, which the macro `sol!` does not keep.
+//! The ABIs of the ledger's built-in system contracts. They are read from `system.txt`, because the `sol!` macro does
+//! not keep the names of parameters.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -8,10 +9,12 @@ use alloy_primitives::{Address, U256};
 
 use super::Interface;
 
-/// The addresses of tables, entries and conditions, which live for one transaction. All have the interface of the first.
+/// The address range of handles: the temporary contracts that represent an open table, an entry or a condition for one
+/// transaction. They all share the ABI listed under the range's first address.
 const HANDLES: std::ops::Range<u64> = 0x1_0001..0x10_0000;
 
-/// A paragraph of the file is a contract: its address and name, and then its functions and events.
+/// The ABIs of the system contracts, by address. In `system.txt`, each paragraph describes one contract: a line with
+/// its address and name, followed by its functions and events.
 static CONTRACTS: LazyLock<BTreeMap<Address, Interface>> = LazyLock::new(|| {
     let contract = |paragraph: &str| {
         let mut lines = paragraph.lines();
@@ -26,7 +29,7 @@ fn at(number: u64) -> Address {
     Address::from_word(U256::from(number).into())
 }
 
-/// The system contract or the handle at an address.
+/// Returns the ABI of the system contract or temporary table handle at `address`, or `None` for any other address.
 pub fn system_contract(address: Address) -> Option<&'static Interface> {
     let handles = at(HANDLES.start)..at(HANDLES.end);
     CONTRACTS.get(if handles.contains(&address) {
@@ -36,7 +39,7 @@ pub fn system_contract(address: Address) -> Option<&'static Interface> {
     })
 }
 
-/// The system contracts, ascending by address.
+/// Returns the address and ABI of every system contract, sorted by address.
 pub fn system_contracts() -> impl Iterator<Item = (Address, &'static Interface)> {
     let contracts = CONTRACTS.range(..at(HANDLES.start));
     contracts.map(|(address, interface)| (*address, interface))

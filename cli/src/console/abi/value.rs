@@ -1,13 +1,15 @@
-//! From one typed word to a value. Pure.
+//! Parses one argument that the user typed into a value of a given Solidity type.
 //!
-//! The library's `coerce_str` is not used: it guesses at units, exponents and hex without `0x`, and has other escapes.
+//! alloy's `coerce_str` is not used, because it guesses at units, exponents and hex without `0x`, and has different
+//! escape rules.
 
 use alloy_dyn_abi::{DynSolType, DynSolValue};
 use alloy_primitives::{Address, B256, Function, I256, Sign, U256, hex};
 
 use crate::console::words::{is_digits, unquote};
 
-/// `None` unless the word has a form that [`accepted`] describes.
+/// Parses `word` as a value of the Solidity type `of`. Returns `None` unless it has the syntax that [`accepted`]
+/// describes.
 pub(super) fn read(of: &DynSolType, word: &str) -> Option<DynSolValue> {
     Some(match of {
         DynSolType::String => DynSolValue::String(word.to_owned()),
@@ -53,7 +55,7 @@ pub(super) fn accepted(of: &DynSolType) -> String {
 
 fn from_hex(word: &str) -> Option<Vec<u8>> {
     let digits = word.strip_prefix("0x")?;
-    // The library would take a second prefix.
+    // Check the digits first, because `hex::decode` would accept a second `0x` prefix.
     (digits.is_empty() || is_digits(digits, 16)).then(|| hex::decode(digits).ok())?
 }
 
@@ -62,7 +64,8 @@ fn magnitude(word: &str) -> Option<U256> {
     is_digits(digits, radix).then(|| U256::from_str_radix(digits, radix.into()).ok())?
 }
 
-/// The value that `text` begins with, and the rest. It recurses as deep as the type, whatever the text.
+/// Parses a value of type `of` from the start of `text`, and returns it with the remaining text. The depth of recursion
+/// is bounded by the type, whatever the text contains.
 fn item<'a>(of: &DynSolType, text: &'a str) -> Option<(DynSolValue, &'a str)> {
     let text = text.trim_ascii_start();
     let (value, rest) = match of {
@@ -83,7 +86,8 @@ fn item<'a>(of: &DynSolType, text: &'a str) -> Option<(DynSolValue, &'a str)> {
             (read(of, &word)?, rest)
         }
         _ => {
-            // Stopping at `"` and at opening brackets refuses JSON without quotes, which its commas would cut up.
+            // Stopping at `"` and at opening brackets rejects unquoted JSON, which would otherwise be split at its
+            // commas.
             let (word, rest) = text.split_at(text.find([',', '[', ']', '(', ')', '"']).filter(|end| *end > 0)?);
             (read(of, word.trim_ascii_end())?, rest)
         }

@@ -1,4 +1,4 @@
-//! Contract functions that are called by transaction.
+//! Encodes calls of the system contract functions that change state and therefore need a transaction.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
@@ -11,57 +11,57 @@ use althing_governance::{ChangeRequest, Role};
 use super::Call;
 use crate::console::argument::Argument;
 
-/// A function that changes something.
+/// A state-changing function of a system contract, which a console command calls in a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Function {
-    /// A node is to seal.
+    /// Votes to make a node a sealer (validator) of the group.
     AddSealer,
-    /// A node is to follow.
+    /// Votes to make a node an observer, which follows the ledger without voting on blocks.
     AddObserver,
-    /// A node is to leave.
+    /// Votes to remove a node from the group.
     RemoveNode,
-    /// A key is to have a value.
+    /// Votes to set a key of the group's system configuration.
     SetConfig,
-    /// An account is to have a seat.
+    /// Votes to add an account to the governance committee.
     GrantMember,
-    /// An account is to have none.
+    /// Votes to remove an account from the governance committee.
     RevokeMember,
-    /// A seat is to have another weight.
+    /// Votes to change a committee member's voting weight.
     UpdateWeight,
-    /// Changes are to pass above another percentage.
+    /// Votes to change the percentage of the committee's weight that a change must exceed to pass.
     UpdateThreshold,
-    /// An account is to be an operator.
+    /// Votes to make an account an operator, FISCO's role for accounts that may deploy contracts.
     GrantOperator,
-    /// An account is to be none.
+    /// Votes to take the operator role away from an account.
     RevokeOperator,
-    /// An account's transactions are to be refused.
+    /// Votes to freeze an account, so that its transactions have no effect.
     FreezeAccount,
-    /// They are to be accepted.
+    /// Votes to unfreeze an account, so that its transactions take effect again.
     UnfreezeAccount,
-    /// A contract's calls are to be refused.
+    /// Freezes a contract, so that calls to it fail.
     FreezeContract,
-    /// They are to be accepted.
+    /// Unfreezes a contract, so that it can be called again.
     UnfreezeContract,
-    /// An account is to freeze and unfreeze a contract.
+    /// Allows an account to freeze and unfreeze a contract.
     GrantStatusManager,
-    /// An account is not to.
+    /// Revokes an account's right to freeze and unfreeze a contract.
     RevokeStatusManager,
-    /// An account is to write to a table of the ledger.
+    /// Grants an account write access to the named system table.
     Grant(&'static str),
-    /// An account is not to.
+    /// Revokes an account's write access to the named system table.
     Revoke(&'static str),
-    /// An account is to write to a user's table.
+    /// Grants an account write access to a user table.
     GrantTable,
-    /// An account is not to.
+    /// Revokes an account's write access to a user table.
     RevokeTable,
-    /// An account is to write to a contract.
+    /// Grants an account write access to a contract.
     GrantWrite,
-    /// An account is not to.
+    /// Revokes an account's write access to a contract.
     RevokeWrite,
 }
 
 impl Function {
-    /// The call with these arguments; none when they are not those of its command.
+    /// Encodes a call of this function. Returns `None` if the arguments do not match its parameters.
     pub(crate) fn call(self, arguments: &[Argument]) -> Option<Call> {
         match arguments {
             [Argument::Node(node)] => {
@@ -154,7 +154,8 @@ impl Function {
         })
     }
 
-    /// The change that the function votes for; `None` if a single account decides.
+    /// Returns the governance change that this call votes for. Returns `None` if the function needs no committee vote,
+    /// or if the arguments do not match.
     pub(crate) fn change_request(self, arguments: &[Argument]) -> Option<ChangeRequest> {
         Some(match (self, arguments) {
             (Self::AddSealer, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Sealer),
@@ -180,7 +181,8 @@ impl Function {
     }
 }
 
-/// The code that a function returned; none when it is no number, as when there is no such contract.
+/// Decodes the result code that a system contract returned. Returns `None` if the output is not a 64-bit integer, as
+/// when the contract does not exist.
 pub(crate) fn code(output: &[u8]) -> Option<i64> {
     i64::try_from(I256::abi_decode(output).ok()?).ok()
 }

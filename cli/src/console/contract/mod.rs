@@ -1,4 +1,5 @@
-//! The contracts of the ledger that commands call, at FISCO's addresses with FISCO's interfaces (FISCO BCOS 2.x).
+//! Encodes the console's calls of system contracts, which have the addresses and interfaces of FISCO BCOS 2.x.
+//! `function` covers transactions, and `view` covers read-only calls.
 
 mod function;
 mod view;
@@ -9,10 +10,10 @@ pub(super) use view::{Grant, View, ViewResult};
 use alloy_primitives::Bytes;
 use althing_types::Address;
 
-/// A call, ready to be sent.
+/// An encoded contract call, ready to be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Call {
-    /// Which contract.
+    /// The address of the contract to call.
     pub to: Address,
     /// ABI-encoded call data.
     pub input: Bytes,

@@ -1,4 +1,4 @@
-//! Read-only contract functions.
+//! Encodes calls of the system contracts' read-only functions, and decodes their results.
 
 use alloy_primitives::I256;
 use alloy_sol_types::SolCall;
@@ -12,58 +12,58 @@ use serde_json::Value;
 use super::Call;
 use crate::console::argument::Argument;
 
-/// A function that changes nothing.
+/// A read-only function of a system contract.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum View {
-    /// The seats.
+    /// Lists the members of the governance committee.
     Members,
-    /// The weight of one.
+    /// Returns the voting weight of one committee member.
     MemberWeight,
-    /// Above which percentage changes pass.
+    /// Returns the percentage of the committee's weight that a change must exceed to pass.
     Threshold,
-    /// The open votes on a seat.
+    /// Lists the pending votes on an account's committee membership.
     VotesOfMember,
-    /// The open votes on the threshold.
+    /// Lists the pending votes on changing the committee's threshold.
     VotesOfThreshold,
     Operators,
-    /// Whether an account is frozen.
+    /// Returns whether an account is frozen.
     AccountStatus,
-    /// Whether a contract is.
+    /// Returns whether a contract is frozen.
     ContractStatus,
-    /// The accounts that may freeze and unfreeze a contract.
+    /// Lists the accounts that may freeze and unfreeze a contract.
     StatusManagers,
-    /// The accounts that may write to a table of the ledger.
+    /// Lists the accounts that may write to the named system table.
     Granted(&'static str),
-    /// The accounts that may write to a user's table.
+    /// Lists the accounts that may write to a user table.
     GrantedTable,
-    /// The accounts that may write to a contract.
+    /// Lists the accounts that may write to a contract.
     GrantedWrite,
 }
 
-/// An account that something was granted to.
+/// One holder of a permission or role, as FISCO's system contracts list it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Grant {
-    /// The account.
+    /// The address of the account that holds the permission.
     pub address: String,
-    /// The block from which it holds, in FISCO's form: a number as text.
+    /// The number of the block from which the grant is effective, as a string (FISCO's format).
     pub enable_num: String,
 }
 
-/// The decoded result of a view.
+/// The decoded result of a read-only system contract call.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ViewResult {
-    /// Accounts with what was granted to them.
+    /// The accounts that hold the queried permission or role.
     Grants(Vec<Grant>),
     Accounts(Vec<Address>),
     Number(i64),
     Text(String),
     Json(Value),
-    /// FISCO's code for a refusal.
+    /// The FISCO error code with which the contract rejected the query.
     Code(i64),
 }
 
 impl View {
-    /// The call with these arguments; none when they are not those of its command.
+    /// Encodes a call of this read-only function. Returns `None` if the arguments do not match its parameters.
     pub(crate) fn call(self, arguments: &[Argument]) -> Option<Call> {
         Some(match (self, arguments) {
             (Self::Members, []) => Call::new(CHAIN_GOVERNANCE, Committee::listCommitteeMembersCall {}.abi_encode()),
@@ -149,7 +149,8 @@ fn number(returned: I256) -> Option<i64> {
     i64::try_from(returned).ok()
 }
 
-/// A negative code says why there is nothing.
+/// Interprets the status code that accompanies a query's result. Returns `Some(Some(_))` with the error if the code is
+/// negative, `Some(None)` on success, and `None` if the code overflows `i64`.
 fn refusal_code(code: I256) -> Option<Option<ViewResult>> {
     let code = number(code)?;
     Some((code < 0).then_some(ViewResult::Code(code)))

@@ -34,7 +34,7 @@ impl Session {
         }
     }
 
-    /// The address that signs. No governance key is read for it.
+    /// Returns the address of the account that currently signs transactions, without reading its private key.
     pub(super) fn current_account(&self) -> anyhow::Result<Address> {
         if let Some(loaded) = &self.loaded {
             return Ok(loaded.address);
@@ -44,8 +44,11 @@ impl Session {
         account.with_context(|| format!("agency {agency} has no governance account yet"))
     }
 
-    /// The signer for other people's code. That code acts in the signer's name, and an ABI from the chain can turn a read into a
-    /// transaction, so the only agency's governance key is no default here.
+    /// Returns the signing account for a transaction that runs a user's contract. Fails unless the user selected an
+    /// account explicitly.
+    ///
+    /// The governance key is never the default here, because the contract's code acts in the signer's name, and an ABI
+    /// from the chain can turn what looks like a read into a transaction.
     pub(super) async fn chosen_signer(&self) -> anyhow::Result<Arc<Account>> {
         ensure!(
             self.loaded.is_some() || self.agency.is_some(),

@@ -1,4 +1,7 @@
-//! The ways in which an account keeps a permission after one entry or list has lost it. Pure.
+//! Explains why an account still has a permission after a revocation.
+//!
+//! An account can hold `send` or `deploy` in several ways at once: through a voted entry, through an administrator's
+//! list, or (for `deploy`) as an operator. Removing one of them leaves the others in effect.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +10,20 @@ use althing_operator::status::abridge_list;
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
 
-/// Everything that gives send or deploy to accounts.
+/// All the grants through which accounts can hold one permission, `send` or `deploy`.
 pub(super) struct Admissions<'a> {
     pub permission: Permission,
     pub grantees: &'a Grantees,
-    /// The lists of the administrators among them.
+    /// The accounts that each of the permission's administrators has listed, by the administrator's address.
     pub lists: BTreeMap<Address, Vec<Address>>,
-    /// Voted operators, who may always deploy.
+    /// The accounts that the committee has made operators, which may always deploy.
     pub operators: Vec<Address>,
     pub names: Names<'a>,
 }
 
 impl Admissions<'_> {
-    /// A sentence for each of these accounts that has the permission, with the commands that end it.
+    /// Returns a sentence for each of `accounts` that still has the permission, naming each grant and the command that
+    /// revokes it. A long list is abridged.
     pub(super) fn describe(&self, accounts: &[Address]) -> Vec<String> {
         let sentences: Vec<_> = accounts.iter().filter_map(|account| self.of(*account)).collect();
         abridge_list(sentences.iter())

@@ -57,7 +57,8 @@ impl Session {
         })
     }
 
-    /// A node of the group, and the group's `evmHash`. The EVM itself is asked, since a console may have no genesis of the group.
+    /// Returns a responding node of the group, and the hash function that the group's EVM uses (`evmHash`). The
+    /// function is detected with a test call, because the console may not have the group's genesis.
     async fn evm_hash(&self) -> Result<(RunningNode, HashFn), Refusal> {
         let (node, _) = self.call_any("getBlockNumber", json!([self.group])).await?;
         let path = format!("/group/{}", self.group);
@@ -69,7 +70,8 @@ impl Session {
         Ok((node, hash))
     }
 
-    /// Also returns the new contract's address, unless the creation failed.
+    /// Deploys a contract with the constructor arguments in `words`. Returns the reply to print, and the contract's
+    /// address if the deployment succeeded.
     pub(super) async fn deploy(
         &mut self,
         artifact: &Artifact,
@@ -90,7 +92,8 @@ impl Session {
         ))
     }
 
-    /// A view function is called, and any other is sent as a transaction.
+    /// Invokes a function of the contract at `to` with the arguments in `words`. A `view` or `pure` function runs as a
+    /// read-only call, and any other as a transaction.
     pub(super) async fn invoke(
         &self,
         abi: &JsonAbi,
@@ -127,7 +130,8 @@ impl Session {
     }
 }
 
-/// Shows a call of `contract`, or its creation if there are no `outputs`.
+/// Builds the reply for a call or deployment of `contract`, with its return values or error and its events. `outputs`
+/// holds the function's return types, and is `None` for a deployment.
 fn report(outcome: &Outcome, abi: &JsonAbi, contract: Address, outputs: Option<&[Param]>, hash: HashFn) -> Reply {
     let mut lines = Vec::new();
     let mut json = json!({"status": outcome.status});
@@ -152,7 +156,7 @@ fn report(outcome: &Outcome, abi: &JsonAbi, contract: Address, outputs: Option<&
                 lines.push(format!("return values: {}", values.text));
                 json["values"] = values.json;
             }
-            // Not a refusal: the transaction has had its effect, and must not be sent again.
+            // This is not reported as a failure, because the transaction took effect and must not be sent again.
             None => {
                 lines.push(format!("output: {}", outcome.output));
                 json["output"] = json!(outcome.output);

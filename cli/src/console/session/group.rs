@@ -1,4 +1,5 @@
-//! Groups of one node, as its administrator.
+//! Runs the commands that create, start, stop and remove a group on a single node. They need the node's administrator
+//! credentials.
 
 use anyhow::anyhow;
 use serde_json::{Value, json};
@@ -9,7 +10,7 @@ use crate::console::answer::{Answer, Reply};
 use crate::console::argument::Argument;
 use crate::console::error::Refusal;
 
-/// FISCO's code of success.
+/// The `code` with which FISCO's group management methods report success.
 const DONE: &str = "0x0";
 
 impl Session {
@@ -29,7 +30,7 @@ impl Session {
         let mut params = vec![json!(group)];
         if let Some((Argument::Number(timestamp), sealers)) = rest.split_first() {
             let sealers: Vec<Value> = sealers.iter().map(Argument::json).collect();
-            // FISCO writes it as decimal text.
+            // FISCO's API takes the timestamp as a decimal string.
             params.push(json!({"timestamp": timestamp.to_string(), "sealers": sealers}));
         }
         let response = self
@@ -44,7 +45,8 @@ impl Session {
     }
 }
 
-/// A note on how the command relates to the manifests, which define the nodes and which the console does not change.
+/// Returns a warning if a group management command leaves the node in a different state from the one that the manifests
+/// declare. The console never edits manifests.
 fn note(method: &str, group: u32, node: &RunningNode) -> Option<String> {
     let declared = node.groups.iter().find(|(id, _)| *id == group).map(|(_, name)| name);
     let node = &node.name;

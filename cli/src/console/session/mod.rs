@@ -52,14 +52,15 @@ pub(super) struct Session {
     backend: Arc<dyn Backend>,
     /// The node that `--node` names; without it any node that runs the group is asked.
     node: Option<NodeName>,
-    /// The agency that `--as` names.
+    /// The agency whose governance account signs, if one was selected with `--as` or `loadAccount`.
     agency: Option<AgencyName>,
-    /// The account of `--pem` or `loadAccount`, which signs in place of an agency.
+    /// The account loaded from a key file by `--pem` or `loadAccount`. It takes precedence over an agency's account.
     loaded: Option<Arc<Account>>,
     group: u32,
     /// The folder of compiled contracts.
     contracts: PathBuf,
-    /// The address that `latest` stands for, by group and contract.
+    /// The address of this session's most recent deployment of each contract, by group id and contract name. The
+    /// keyword `latest` resolves to it.
     deployed: BTreeMap<(u32, String), Address>,
 }
 
@@ -88,12 +89,12 @@ impl Session {
         Ok(session)
     }
 
-    /// The prompt, as FISCO's console has it.
+    /// Returns the prompt text, such as `[group:1]> `, as in FISCO's console.
     pub(super) fn prompt(&self) -> String {
         format!("[group:{}]> ", self.group)
     }
 
-    /// The names of the namespace's Nodes and Agencies.
+    /// Returns the tables that map the namespace's Node names to nodeIDs and its Agency names to accounts.
     pub(super) fn names(&self) -> Names<'_> {
         let index = &self.index;
         Names {
@@ -102,7 +103,7 @@ impl Session {
         }
     }
 
-    /// Carries a command out. `quit` answers nothing.
+    /// Executes a command and returns its result. `quit` gives an empty result, and the caller ends the console.
     pub(super) async fn execute(&mut self, command: &Command) -> Result<Reply, Refusal> {
         let arguments = command.arguments.as_slice();
         match command.row.action {
@@ -132,7 +133,8 @@ impl Session {
         }
     }
 
-    /// The node of this name or `IP:Port`, which must run here.
+    /// Finds the running node of this namespace that has the given name or `IP:Port`. The error lists the nodes that
+    /// are running.
     fn running(&self, name: &str) -> anyhow::Result<RunningNode> {
         let nodes = self.nodes()?;
         let found = nodes
@@ -177,7 +179,8 @@ impl Session {
         })
     }
 
-    /// The nodes to try, beginning with those that the manifests assign to the group.
+    /// Returns the nodes to send a request to, in order: only the one named by `--node`, or else all running nodes,
+    /// beginning with the group's declared members.
     fn candidates(&self) -> anyhow::Result<Vec<RunningNode>> {
         if let Some(name) = &self.node {
             return Ok(vec![self.running(name.as_str())?]);
@@ -214,7 +217,7 @@ impl Session {
             return Err(anyhow!("switch takes a group").into());
         };
         let before = std::mem::replace(&mut self.group, group.get());
-        // Stays where it is when no node runs that group.
+        // Keep the previous group selected if no node runs the new one.
         let response: Result<Value, Refusal> = self.call("getBlockNumber", json!([group])).await;
         if let Err(refusal) = response {
             self.group = before;
@@ -226,7 +229,7 @@ impl Session {
         ))
     }
 
-    /// The current completion candidates. A failed query contributes none.
+    /// Collects the current candidates for tab completion. A query that fails is ignored.
     pub(super) async fn completions(&self) -> Completions {
         let index = &self.index;
         let connected = self.call("getNodeIDList", json!([self.group])).await;

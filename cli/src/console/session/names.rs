@@ -1,4 +1,5 @@
-//! FISCO's contract name service.
+//! Runs the commands of FISCO's contract name service (CNS), which maps a name and a version to a contract's address
+//! and ABI.
 
 use alloy_sol_types::SolCall;
 use althing_governance::fisco_abi::{CNS, Cns};
@@ -15,7 +16,7 @@ use crate::console::error::Refusal;
 use crate::console::escape::plain;
 use crate::terminal::table::Table;
 
-/// The command that lists the accounts that may register.
+/// The console command that lists the accounts that may register contract names. Permission errors refer to it.
 const MANAGERS: &str = "listCNSManager";
 
 /// One version of a name.
@@ -44,7 +45,7 @@ impl Session {
         address: Address,
         version: &str,
     ) -> Result<Reply, Refusal> {
-        // A registered version never changes, so a mistyped address would stay.
+        // Check that the contract exists, because a registration with a mistyped address could never be corrected.
         let code = self.call("getCode", json!([self.group, address])).await?;
         if code.is_null() || code == "0x" {
             return Err(anyhow!("there is no contract at {address:#x} in group {}", self.group).into());
@@ -59,7 +60,8 @@ impl Session {
         version: &str,
         words: &[&str],
     ) -> Result<Reply, Refusal> {
-        // Nothing is deployed for a version that is taken, or by an account that may not register it.
+        // Simulate the registration first, so that nothing is deployed if the version is taken or the account may not
+        // register.
         let trial = insertion(artifact, Address::ZERO, version);
         let (_, trial) = self.simulate(&trial, self.chosen_signer().await?.address).await?;
         trial.checked().map_err(|refusal| refusal.listed_by(MANAGERS))?;
@@ -71,7 +73,8 @@ impl Session {
         Ok(reply)
     }
 
-    /// `target` is `name:version`, or a name for its newest version.
+    /// Invokes a function of a contract that is registered in the name service. `target` is `name:version`, or just
+    /// `name` for the most recently registered version.
     pub(super) async fn call_named(&self, target: &str, function: &str, words: &[&str]) -> Result<Reply, Refusal> {
         let (name, version) = target
             .split_once(':')
@@ -100,7 +103,7 @@ impl Session {
         Ok(Answer::Text(text, json!(found)).into())
     }
 
-    /// Oldest first.
+    /// Returns the name service's entries for `name`, oldest first, restricted to `version` if given.
     async fn registrations(&self, name: &str, version: Option<&str>) -> Result<Vec<Registration>, Refusal> {
         let name = name.to_owned();
         let input = match version.map(str::to_owned) {
@@ -108,7 +111,7 @@ impl Session {
             None => Cns::selectByNameCall { name }.abi_encode(),
         };
         let found = self.read_json(&Call::new(CNS, input)).await;
-        // The contract returns every version with its ABI, and anybody may add versions.
+        // The response can become too large: it contains every version with its ABI, and anybody may add versions.
         found.map_err(|refusal| {
             if version.is_none() && refusal.is_too_large() {
                 anyhow!("{refusal}; ask for one version: callByCNS NAME:VERSION, or queryCNS NAME VERSION").into()

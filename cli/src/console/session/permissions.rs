@@ -1,4 +1,7 @@
-//! The permissions read, send and deploy: votes on their entries, and the lists of administrators.
+//! Runs the commands for a group's `read`, `send` and `deploy` permissions.
+//!
+//! The committee changes a permission's entries by vote. An entry may name an administrator, who then maintains a list
+//! of permitted accounts without further votes.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +25,8 @@ use crate::console::contract::{Call, code};
 use crate::console::error::Refusal;
 use crate::console::table::PermissionAction;
 
-/// Accounts in one transaction: within the least gas that a group may give one.
+/// The maximum number of accounts that one transaction adds to or removes from an administrator's list. This many fit
+/// within the lowest gas limit that a group can have.
 const ACCOUNTS_AT_ONCE: usize = 100;
 
 impl Session {
@@ -97,7 +101,7 @@ impl Session {
         let after = Grantees::new(after).map_err(|error| Refusal::usage(error.into()))?;
         let mut notes = vec![];
         if is_grant {
-            // Unknown agencies of send and deploy were refused above.
+            // For `send` and `deploy`, `resolve` has already rejected unknown agencies.
             notes.extend(unknown_readers(entries, self.names().accounts));
         } else {
             let absent = given.difference(before);
@@ -119,7 +123,8 @@ impl Session {
             request,
             force: false,
         };
-        // The chain would give only an identifier for its refusal.
+        // Try the vote on the local copy of the state first, because the chain would reject it with only an error
+        // identifier.
         let trial = view.governance.vote(view.now, signer.address, &ballot, view.now.height);
         trial.map_err(|refusal| Refusal::Node {
             code: refusal.code().into(),
@@ -153,7 +158,8 @@ impl Session {
         Ok(reply)
     }
 
-    /// Notes on those of `accounts` that have the permission under these entries. A list that cannot be read stops no command.
+    /// Returns a note for each of `accounts` that still has the permission when its entries are `grantees`. An
+    /// administrator's list that cannot be read produces a note instead of an error.
     async fn still_admitted(
         &self,
         governance: &Governance,

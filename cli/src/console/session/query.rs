@@ -1,4 +1,5 @@
-//! JSON-RPC queries, with a fallback to the next node.
+//! Sends the console's JSON-RPC requests, trying the next node when one cannot answer, and formats the results of query
+//! commands.
 
 use althing_client::jsonrpc;
 use althing_types::rpc_code::{GROUP_MISSING, NOT_IN_GROUP, NOT_READY};
@@ -12,7 +13,8 @@ use crate::console::argument::Argument;
 use crate::console::error::{Refusal, is_missing_history};
 use crate::console::table::{ResultFormat, RpcQuery};
 
-/// FISCO's codes for a node that does not serve the group (FISCO BCOS 2.x, JSON-RPC).
+/// The JSON-RPC error codes of FISCO BCOS 2.x that mean that a node does not serve the group, so that another node
+/// should be tried.
 pub(super) const TRY_NEXT_NODE: [i64; 3] = [GROUP_MISSING as i64, NOT_IN_GROUP as i64, NOT_READY as i64];
 
 impl Session {
@@ -22,7 +24,7 @@ impl Session {
         } else {
             vec![]
         };
-        // FISCO's block methods take a third parameter always.
+        // FISCO's block methods require the boolean third parameter, which is optional in the console.
         let takes_flag = matches!(request.method, "getBlockByHash" | "getBlockByNumber");
         let is_flag = |argument: &Argument| matches!(argument, Argument::Boolean(_));
         let not_given = (takes_flag && !arguments.iter().any(is_flag)).then_some(json!(false));
@@ -45,12 +47,13 @@ impl Session {
         format_result(request, result)
     }
 
-    /// Calls a method of FISCO's at the first node that can answer it.
+    /// Calls a FISCO JSON-RPC method on the first node that can answer it, and returns the result.
     pub(super) async fn call(&self, method: &str, params: Value) -> Result<Value, Refusal> {
         self.call_any(method, params).await.map(|(_, result)| result)
     }
 
-    /// The same, and which node it was.
+    /// Calls a FISCO JSON-RPC method on the first node that can answer it, and returns that node with the result. If no
+    /// node can, returns the first node's error.
     pub(super) async fn call_any(&self, method: &str, params: Value) -> Result<(RunningNode, Value), Refusal> {
         let mut first = None;
         for node in self.candidates()? {
@@ -65,7 +68,7 @@ impl Session {
         Err(first.unwrap_or_else(|| anyhow!("no node was asked").into()))
     }
 
-    /// Calls a method of FISCO's at one node.
+    /// Calls a FISCO JSON-RPC method on the given node, without falling back to others.
     pub(super) async fn call_at(&self, node: &RunningNode, method: &str, params: Value) -> Result<Value, Refusal> {
         self.call_as(node, "/", method, params, Access::Public).await
     }
@@ -101,7 +104,7 @@ fn unexpected_response(method: &str, answer: &Value) -> anyhow::Error {
     anyhow!("{method} was answered with {found}, which is not a valid response")
 }
 
-/// A result, as FISCO's console shows it.
+/// Converts a query's JSON-RPC result into the form in which FISCO's console displays it.
 fn format_result(request: RpcQuery, result: Value) -> Result<Answer, Refusal> {
     let number = |value: &Value| quantity(value).ok_or_else(|| unexpected_response(request.method, value));
     Ok(match request.shape {
@@ -122,7 +125,7 @@ fn format_result(request: RpcQuery, result: Value) -> Result<Answer, Refusal> {
     })
 }
 
-/// A quantity as nodes write it, `"0x1f"`.
+/// Parses a JSON-RPC hex quantity such as `"0x1f"`.
 pub(super) fn quantity(value: &Value) -> Option<u64> {
     let digits = value.as_str()?.strip_prefix("0x")?;
     u64::from_str_radix(digits, 16).ok()

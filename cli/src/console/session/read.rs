@@ -30,7 +30,7 @@ impl Session {
         self.to_answer(view, arguments, response)
     }
 
-    /// Simulates a contract call. Also returns the responding node.
+    /// Executes a contract call as `from` without sending a transaction. Returns the node that answered and the result.
     pub(super) async fn simulate(&self, call: &Call, from: Address) -> Result<(RunningNode, Outcome), Refusal> {
         let params = json!([self.group, {"from": from, "to": call.to, "data": call.input}]);
         let (node, response) = self.call_any("call", params).await?;
@@ -40,7 +40,7 @@ impl Session {
         ))
     }
 
-    /// Calls a function of a table contract that returns JSON in a string.
+    /// Makes a read-only call of a table contract function that returns a JSON string, and deserialises that JSON.
     pub(super) async fn read_json<T: DeserializeOwned>(&self, call: &Call) -> Result<T, Refusal> {
         let (_, outcome) = self.simulate(call, Address::ZERO).await?;
         let text = String::abi_decode(outcome.checked()?).context("read the contract's output")?;
@@ -51,7 +51,7 @@ impl Session {
         Refusal::Unsupported {
             node: format!("Node {}", node.name),
             command,
-            // Without the zeros: 0x1008, as FISCO's documents write it.
+            // Omit the leading zeros, as in 0x1008, to match FISCO's documentation.
             contract: format!("{:#x}", alloy_primitives::U256::from_be_slice(call.to.as_slice())),
             group: self.group,
         }

@@ -1,4 +1,5 @@
-//! Transactions of the current account.
+//! Signs and sends transactions with the session's account, waits for their receipts, and reports the progress of
+//! votes.
 
 use std::time::{Duration, Instant};
 
@@ -20,11 +21,11 @@ use crate::console::contract::{Call, Function, code};
 use crate::console::error::Refusal;
 use crate::console::outcome::Outcome;
 
-/// How long a transaction may take into a block.
+/// How long the console waits for a transaction to be included in a block.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause between two polls.
+/// The interval at which the console polls for a transaction's receipt.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// Letters of a change's identity.
+/// The number of leading characters of a governance change's identifier that are displayed, including `0x`.
 const ID_LETTERS: usize = 14;
 
 impl Session {
@@ -54,7 +55,8 @@ impl Session {
         Ok(reply)
     }
 
-    /// A note if the account has a vote for another value of the subject: it has one vote on each, and the new one takes its place.
+    /// Returns a warning if this vote replaces an earlier vote by `account` for a different value. An account has only
+    /// one vote on each subject, such as a node's role.
     async fn replaced_vote(
         &self,
         node: &RunningNode,
@@ -74,7 +76,8 @@ impl Session {
         Some(format!("this replaces your earlier vote that {earlier}"))
     }
 
-    /// The reply to a transaction that returned this code, with the state of its vote if it is one.
+    /// Builds the reply for a successful system contract transaction that returned `code`. If the transaction was a
+    /// vote, code 0 means that more votes are needed, and the reply includes the current tally.
     pub(super) async fn sent(
         &self,
         node: &RunningNode,
@@ -98,8 +101,10 @@ impl Session {
         })
     }
 
-    /// Sends a call of a table contract unless its simulation is refused. Returns the transaction's hash and the number of rows.
-    /// `list` is the command that shows the accounts that may make the call.
+    /// Simulates a write through a table or permission contract, and sends it as a transaction if that succeeds.
+    /// Returns the transaction's hash and the number of affected rows.
+    ///
+    /// `list` names the console command that lists the permitted accounts; a permission error refers to it.
     pub(super) async fn write(&self, call: Call, list: &str) -> Result<(String, usize), Refusal> {
         let signer = self.signer().await?;
         let (node, trial) = self.simulate(&call, signer.address).await?;
@@ -111,7 +116,8 @@ impl Session {
         Ok((outcome.hash.unwrap_or_default().to_string(), rows))
     }
 
-    /// The code in an output; an error when it is a refusal, or none.
+    /// Decodes the result code in a system contract's output. Fails if the code is negative, or if there is no code,
+    /// which is reported as an unsupported command.
     fn result_code(
         &self,
         node: &RunningNode,
@@ -140,7 +146,8 @@ impl Session {
         self.receipt(node, signed.hash).await
     }
 
-    /// The chain of the group and how far the node has it.
+    /// Fetches from `node` what is needed to sign a transaction for the current group: the chain id and the block
+    /// height.
     async fn chain(&self, node: &RunningNode) -> Result<ChainTarget, Refusal> {
         let version = self.call_at(node, "getClientVersion", json!([])).await?;
         let chain_id = version.get("Chain Id").and_then(Value::as_str);

@@ -1,4 +1,4 @@
-//! Carries out SQL statements through the table contracts.
+//! Executes SQL statements by calling FISCO's table contracts.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +66,8 @@ impl Session {
     }
 }
 
-/// Values are quoted, so that none can pose as a further field. A missing field is empty, as for contracts.
+/// Formats the rows that a `select` returned. Values are quoted, so that they cannot be mistaken for further fields. A
+/// missing field is shown as empty, which is also how contracts see it.
 fn selected(found: &[BTreeMap<String, String>], fields: &[&str]) -> Answer {
     let mut lines = Vec::new();
     let mut values = Vec::new();

@@ -1,4 +1,4 @@
-//! The command `trace`.
+//! The console's `trace` command, which shows the tree of calls that a transaction made.
 
 use althing_types::B256;
 use althing_types::rpc_code::METHOD_NOT_FOUND;
@@ -35,14 +35,15 @@ impl Session {
     }
 
     async fn trace_at(&self, node: &RunningNode, hash: &B256) -> Result<Reply, Refusal> {
-        // FISCO's methods have distinct codes for a node that does not serve the group.
+        // Call a FISCO method first, because these have distinct error codes for a node that does not serve the group.
         self.call_at(node, "getBlockNumber", json!([self.group])).await?;
         let path = format!("/group/{}", self.group);
         let ask = |only_top: bool| {
             let params = json!([hash, {"tracer": "callTracer", "tracerConfig": {"onlyTopCall": only_top}}]);
             self.call_as(node, &path, "debug_traceTransaction", params, Access::Public)
         };
-        // A tree may be too long for the node, or too deep for the JSON reader here. Its outermost call still has the reason.
+        // The full trace may exceed the node's size limit or the JSON parser's depth limit. Fall back to the outermost
+        // call, which still has the revert reason.
         let (top, why_cut) = match ask(false).await {
             Ok(top) => (top, None),
             Err(missing @ Refusal::MissingHistory { .. }) => return Err(missing),

@@ -1,7 +1,8 @@
-//! FISCO's subset of SQL, from sqlparser's tokens, keywords and lists.
+//! A parser for the subset of SQL that FISCO's console supports, built on sqlparser's tokenizer and low-level helpers.
 //!
-//! Its rules for whole statements are not used. They accept hundreds of clauses, and ignoring one would change the wrong rows. They also
-//! build trees as deep as the input is long. No rule here recurses.
+//! sqlparser's own statement parser is not used. It accepts hundreds of clauses, and silently ignoring one of them
+//! would change the wrong rows. It also builds trees whose depth grows with the input, whereas this parser never
+//! recurses.
 
 use sqlparser::dialect::MySqlDialect;
 use sqlparser::keywords::Keyword;
@@ -43,11 +44,12 @@ pub(crate) fn parse(text: &str) -> Result<Statement, SyntaxError> {
     })
 }
 
-/// The parser skips comments, so `k = box#1 and a = 1` would select all rows of `box`.
+/// Returns whether the SQL text contains a comment. Comments are rejected because the parser would skip them: `k =
+/// box#1 and a = 1` would select all rows with the key `box`.
 fn has_comment(text: &str) -> bool {
     // The tokenizer unwraps MySQL's `/*! ... */`, and leaves no comment token for it.
     let text = text.replace("/*!", "/* ");
-    // The parser reports the tokenizer's errors.
+    // Tokenizer errors can be ignored here, because the parser reports them afterwards.
     let tokens = Tokenizer::new(&MySqlDialect {}, &text).tokenize().unwrap_or_default();
     tokens.iter().any(|token| {
         matches!(
@@ -103,7 +105,7 @@ fn list<T>(parser: &mut Parser<'_>, mut item: impl FnMut(&mut Parser<'_>) -> Par
 fn name(parser: &mut Parser<'_>) -> Parsed<String> {
     let next = parser.next_token();
     match &next.token {
-        // The contract takes the fields as one list with commas.
+        // A name must not contain a comma, because the contract takes the fields as one comma-separated string.
         Token::Word(word) if !word.value.contains(',') => Ok(word.value.clone()),
         _ => parser.expected("the name of a table or field", next),
     }
@@ -114,7 +116,7 @@ fn name_after(parser: &mut Parser<'_>, keyword: Keyword) -> Parsed<String> {
     name(parser)
 }
 
-/// As in FISCO's console, a bare word is text too.
+/// Parses an SQL literal and returns it as a string. As in FISCO's console, an unquoted word counts as text.
 fn value(parser: &mut Parser<'_>) -> Parsed<String> {
     let is_negative = parser.consume_token(&Token::Minus);
     let next = parser.next_token();

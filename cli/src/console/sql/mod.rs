@@ -1,4 +1,4 @@
-//! The SQL of FISCO's console. Pure.
+//! Translates the SQL statements of FISCO's console into calls of the table contracts. This module performs no I/O.
 //!
 //! ```text
 //! text ─▶ parse ─▶ Statement ─▶ with the table's Schema ─▶ a call of the CRUD contract

@@ -1,4 +1,5 @@
-//! From a statement to the call that carries it out (docs/tables.md).
+//! Validates a parsed SQL statement against its table's schema, and encodes the contract call that executes it
+//! (docs/tables.md).
 
 use std::collections::BTreeMap;
 
@@ -12,13 +13,14 @@ use crate::console::contract::Call;
 use crate::console::escape::truncated;
 
 impl Statement {
-    /// The call that asks for the table's schema.
+    /// Builds the contract call that returns the schema of the statement's table.
     pub(crate) fn describe(&self) -> Call {
         let table = self.table.clone();
         Call::new(CRUD, Crud::descCall { table }.abi_encode())
     }
 
-    /// Fails if the statement does not fit the table, or if the contract would give it another meaning than SQL does.
+    /// Builds the contract call that executes the statement. Fails if the statement does not match `schema`, or if the
+    /// contract would interpret it differently from standard SQL.
     pub(crate) fn call(&self, schema: &Schema) -> anyhow::Result<Call> {
         let table = self.table.clone();
         let options = String::new();
@@ -58,7 +60,7 @@ impl Statement {
 }
 
 impl Schema {
-    /// The given fields; if there are none, the key and then the others.
+    /// Returns the field names in `given`, or all fields of the table, key first, if `given` is empty.
     pub(crate) fn or_all<'a>(&'a self, given: &'a [String]) -> Vec<&'a str> {
         match given {
             [] => [&self.key]
@@ -93,7 +95,8 @@ impl Schema {
         Ok(entry)
     }
 
-    /// The key's value, and the rest of the filter in JSON.
+    /// Splits a `where` clause into the two arguments that the CRUD contract takes: the key's value, and the other
+    /// comparisons and the limit as JSON. Fails unless the key is compared exactly once, with `=`.
     fn condition(&self, filter: &Filter) -> anyhow::Result<(String, String)> {
         let mut ranges: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
         for comparison in &filter.comparisons {
@@ -123,7 +126,11 @@ impl Schema {
     }
 }
 
-/// The contract keeps one range for each field. A further comparison would replace an earlier one, and `> 1 and < 1` would mean `!= 1`.
+/// Checks that the comparisons on one field, given as sorted pairs of operator and value, are a single comparison or a
+/// valid integer range.
+///
+/// The contract keeps only one range for each field. A further comparison would replace an earlier one, and `> 1 and <
+/// 1` would mean `!= 1`.
 fn check_range(field: &str, sorted: &[(&str, &str)]) -> anyhow::Result<()> {
     let number = |value: &str| {
         let wrong = || {

@@ -1,30 +1,31 @@
-//! A parsed statement.
+//! The syntax tree of the console's SQL statements.
 
-/// The fields of a table.
+/// The names of a table's key field and of its other fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Schema {
     pub key: String,
-    /// All but the key.
+    /// The names of the table's fields, excluding the key.
     pub fields: Vec<String>,
 }
 
-/// A statement about one table.
+/// A parsed SQL statement, which operates on one table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Statement {
     pub table: String,
     pub operation: Operation,
 }
 
+/// The kind of an SQL statement, with its clauses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
     Create(Schema),
     Describe,
-    /// Without fields, the values are those of all fields.
+    /// An `insert` statement. If `fields` is empty, `values` covers all fields of the table, key first.
     Insert {
         fields: Vec<String>,
         values: Vec<String>,
     },
-    /// No fields stand for `*`.
+    /// A `select` statement. An empty `fields` stands for `select *`.
     Select {
         fields: Vec<String>,
         filter: Filter,
@@ -36,18 +37,19 @@ pub(crate) enum Operation {
     Delete(Filter),
 }
 
-/// `where` and `limit`.
+/// The `where` and `limit` clauses of an SQL statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Filter {
     pub(super) comparisons: Vec<Comparison>,
-    /// Offset and count.
+    /// The `limit` clause, as the number of rows to skip and the maximum number of rows.
     pub(super) limit: Option<(u64, u64)>,
 }
 
+/// One comparison of a field with a value in a `where` clause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Comparison {
     pub(super) field: String,
-    /// As the CRUD contract names it: `eq`, `ne`, `gt`, `ge`, `lt` or `le`.
+    /// The comparison operator, by its name in the CRUD contract: `eq`, `ne`, `gt`, `ge`, `lt` or `le`.
     pub(super) operator: &'static str,
     pub(super) value: String,
 }

@@ -1,4 +1,4 @@
-//! Commands for users' contracts, their names, and tables.
+//! Defines the commands for deploying and calling contracts, for the contract name service, and for SQL on tables.
 
 use super::parameter::{Kind, Parameter};
 use super::spec::{Action, CommandSpec, ContractAction, Section};
@@ -19,7 +19,8 @@ const fn contract(
     CommandSpec::new(Section::Contracts, name, parameters, Action::Contract(action), summary)
 }
 
-/// `form` is shown by `help` and with each syntax error.
+/// Defines an SQL command. `capitals` holds its upper-case alias, and `form` is the syntax summary shown by `help` and
+/// in syntax errors.
 const fn sql(
     name: &'static str,
     capitals: &'static [&'static str],

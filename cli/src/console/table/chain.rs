@@ -16,7 +16,7 @@ const RANGE: &str = "from is the index of the first receipt, by default 0. Witho
 const NO_TRANSACTION: &str = "no block has a transaction of this hash";
 const FULL_OR_HASHES: &str = "boolean: true shows whole transactions; the default, false, shows their hashes.";
 
-/// About the group.
+/// Defines a command that calls the JSON-RPC method of the same name, with the current group as the first parameter.
 const fn group_query(
     name: &'static str,
     parameters: &'static [Parameter],
@@ -31,7 +31,7 @@ const fn group_query(
     CommandSpec::new(Section::Chain, name, parameters, Action::Query(request), summary)
 }
 
-/// About the node, whatever the group.
+/// Defines a command that queries a node itself, through a JSON-RPC method that takes no group.
 const fn node_query(
     name: &'static str,
     method: &'static str,
@@ -46,7 +46,7 @@ const fn node_query(
     CommandSpec::new(Section::Chain, name, &[END_POINT], Action::Query(request), summary)
 }
 
-/// The node refuses it, and says where peers are declared.
+/// Defines `addPeers` or `erasePeers`. Nodes reject both methods, with an error that explains where peers are declared.
 const fn peer_change(name: &'static str) -> CommandSpec {
     const PEERS: &[Parameter] = &[
         Parameter::new("endPoint", Kind::EndPoint),

@@ -1,4 +1,4 @@
-//! Which groups a node runs. Each node is asked by itself.
+//! Defines the commands that create, start, stop and remove groups. Each command acts on a single node.
 
 use super::parameter::{Kind, Parameter};
 use super::spec::{Action, CommandSpec, Section};

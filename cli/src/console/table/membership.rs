@@ -1,4 +1,4 @@
-//! Commands for membership and block limits.
+//! Defines the commands that change a group's members, and that read and change its system configuration.
 
 use super::parameter::{Kind, Parameter};
 use super::spec::{Action, CommandSpec, ResultFormat, RpcQuery, Section};

@@ -1,4 +1,5 @@
-//! The commands as data: name, parameters and action. Names and parameters are FISCO's (FISCO BCOS 2.x console).
+//! The table of all console commands, which gives each command's name, parameters, help text and action. Names and
+//! parameters follow the console of FISCO BCOS 2.x.
 
 mod accounts;
 mod applications;
@@ -14,7 +15,7 @@ mod spec;
 pub(super) use parameter::{Arity, Kind};
 pub(super) use spec::{Action, CommandSpec, ContractAction, PermissionAction, ResultFormat, RpcQuery, Section};
 
-/// Every command, by section.
+/// Returns the definitions of all console commands.
 pub(super) fn rows() -> impl Iterator<Item = &'static CommandSpec> {
     let all = [
         chain::ROWS,
@@ -29,12 +30,12 @@ pub(super) fn rows() -> impl Iterator<Item = &'static CommandSpec> {
     all.into_iter().flatten()
 }
 
-/// The command of this name.
+/// Looks up a console command by its name or one of its aliases.
 pub(super) fn find(name: &str) -> Option<&'static CommandSpec> {
     rows().find(|row| row.name == name || row.aliases.contains(&name))
 }
 
-/// The command whose name is the most like this one, if any is much like it.
+/// Returns the command name that is closest to a mistyped `name` by edit distance, or `None` if none is close.
 pub(super) fn nearest(name: &str) -> Option<&'static str> {
     // A long name may be mistyped in more places than a short one.
     let limit = (name.chars().count() / 3).max(1);

@@ -10,23 +10,23 @@ use crate::console::argument::Argument;
 /// One parameter of a command.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Parameter {
-    /// FISCO's name of it.
+    /// The parameter's name in help and error messages, following FISCO's console.
     pub name: &'static str,
     pub kind: Kind,
-    /// How often it is given.
+    /// Whether the parameter is required, optional or repeatable.
     pub arity: Arity,
 }
 
-/// How often a parameter is given.
+/// How many arguments a command's parameter takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Arity {
-    /// Once.
+    /// The parameter takes exactly one argument.
     One,
-    /// Once or not at all.
+    /// The parameter takes one argument, which may be omitted.
     Optional,
-    /// Once or more.
+    /// The parameter takes one or more arguments.
     Several,
-    /// Any number of times, or not at all.
+    /// The parameter takes zero or more arguments.
     Any,
 }
 
@@ -58,9 +58,10 @@ impl Parameter {
     }
 }
 
+/// The type of a command's parameter, which determines how its argument is parsed, completed and described in help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A node of the consortium.
+    /// A node, given by its nodeID or by the name of its Node manifest.
     NodeId,
     Account,
     Contract,
@@ -68,65 +69,65 @@ pub(crate) enum Kind {
     Hash,
     /// A block number, or a transaction's index in a block.
     Number,
-    /// How many receipts.
+    /// The number of receipts to return, or -1 for all.
     Count,
     Group,
-    /// Yes or no.
+    /// A flag, given as `true` or `false`.
     Boolean,
     /// A key of the system configuration.
     Key,
-    /// A value of the system configuration; its key comes before it.
+    /// A value for the system configuration key in the preceding argument.
     Setting,
-    /// Read, send or deploy.
+    /// The name of a permission: `read`, `send` or `deploy`.
     Permission,
-    /// An entry of the permission before it.
+    /// The party to which a permission is granted, such as `everybody` or `agency/NAME`.
     Grantee,
-    /// The weight of a seat.
+    /// The voting weight of a committee member.
     Weight,
-    /// A threshold.
+    /// The committee's voting threshold, as a percentage from 50 to 99.
     Percent,
-    /// Milliseconds since 1970.
+    /// A time in milliseconds since the Unix epoch.
     Timestamp,
-    /// A node that can be asked.
+    /// The running node to send the request to, given by its name or its `IP:Port`.
     EndPoint,
-    /// The address at which a node accepts its peers.
+    /// The `host:port` at which a node accepts peer-to-peer connections.
     Peer,
     Command,
-    /// A compiled contract.
+    /// A compiled contract, given by its name or by the path of its file.
     Artifact,
-    /// A contract's address, or `latest`.
+    /// A contract's address, or `latest` for the session's most recent deployment of that contract.
     Deployed,
     Function,
-    /// An argument of a function; the ABI decides on its type.
+    /// An argument of a contract function, which is parsed later according to the ABI.
     Value,
-    /// A name in the name service.
+    /// A name that is registered in the contract name service (CNS).
     Registered,
     Version,
     Table,
-    /// The words of a statement after the command.
+    /// The rest of an SQL statement after its first keyword.
     Sql,
-    /// A key file to create.
+    /// The path of a key file to create, which must end in `.pem`.
     KeyFile,
-    /// An account whose key is at hand.
+    /// An account to sign with: the path of a key file, a stored account's address, or a local Agency's name.
     Signer,
 }
 
-/// Why a parameter is not accepted.
+/// The error for an argument that is not a valid value of its parameter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ParameterError {
-    /// FISCO's code for it, where there is one.
+    /// FISCO's error code for this mistake, if it defines one.
     pub code: Option<i64>,
-    /// Describes the accepted values.
+    /// A description of the values that the parameter accepts.
     pub accepted: String,
 }
 
-/// FISCO's codes of parameters.
+/// FISCO's error code for a malformed nodeID.
 const BAD_NODE_ID: i64 = -51_100;
 const BAD_SETTING: i64 = -51_300;
 const OUT_OF_RANGE: i64 = -52_003;
 
 impl Kind {
-    /// Describes the accepted values.
+    /// Describes the values that a parameter of this kind accepts, for help and error messages.
     pub(crate) const fn accepts(self) -> &'static str {
         match self {
             Self::NodeId => "128 hex digits, or the name of a Node of this namespace",
@@ -170,7 +171,8 @@ impl Kind {
         }
     }
 
-    /// Parses a word. `before` holds the preceding arguments, and `names` resolves Nodes and Agencies.
+    /// Parses `word` as an argument of this kind. `before` holds the preceding arguments, and `names` resolves the
+    /// names of Nodes and Agencies.
     pub(crate) fn read(self, word: &str, before: &[Argument], names: &Names<'_>) -> Result<Argument, ParameterError> {
         let invalid = |code| ParameterError {
             code,
@@ -180,7 +182,7 @@ impl Kind {
         let read = match self {
             Self::NodeId => return node(word, names),
             Self::Account => {
-                // Also as the entries of a permission are written.
+                // Also accept the notation of permission entries, such as `agency/NAME`.
                 let agency = word.strip_prefix("agency/").unwrap_or(word);
                 let bare = word
                     .strip_prefix("account/")
@@ -231,7 +233,8 @@ impl Kind {
             | Self::Version
             | Self::Table
             | Self::Signer => (!word.is_empty()).then(|| Argument::Text(word.to_owned())),
-            // The parser looks the name up in the table, and reads statements whole.
+            // `parse` handles these kinds itself: it looks up command names in the table, and parses SQL statements as
+            // a whole.
             Self::Command | Self::Sql => None,
         };
         let is_ranged = matches!(self, Self::Weight | Self::Percent);
@@ -250,7 +253,7 @@ fn node(word: &str, names: &Names<'_>) -> Result<Argument, ParameterError> {
     })
 }
 
-/// A value that the key before it takes.
+/// Validates `word` as a value for the configuration key that is the last argument in `before`.
 fn setting(word: &str, before: &[Argument]) -> Result<Argument, ParameterError> {
     let key = match before.last() {
         Some(Argument::Text(key)) => key.as_str(),

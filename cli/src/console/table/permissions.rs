@@ -1,4 +1,4 @@
-//! Commands for the permissions read, send and deploy. FISCO has none of them.
+//! Defines the commands for the `read`, `send` and `deploy` permissions. FISCO's console has no such commands.
 
 use super::parameter::{Kind, Parameter};
 use super::spec::{Action, CommandSpec, PermissionAction, Section};

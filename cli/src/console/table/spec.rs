@@ -1,55 +1,55 @@
-//! The type of a row of the table.
+//! The types with which the command table defines a console command.
 
 use super::parameter::{Arity, Parameter};
 use crate::console::contract::{Function, View};
 
-/// Parsing, completion and help of a command follow from this.
+/// The definition of a console command, which drives its parsing, tab completion, help and execution.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::console) struct CommandSpec {
-    /// As it is typed.
+    /// The name that the user types to run the command.
     pub name: &'static str,
-    /// Other ways to type it.
+    /// Alternative names for the command, such as `q` for `quit`.
     pub aliases: &'static [&'static str],
-    /// Under which heading `help` lists it.
+    /// The heading under which `help` lists the command.
     pub section: Section,
-    /// In positional order.
+    /// The command's parameters, in positional order.
     pub parameters: &'static [Parameter],
-    /// One line for `help`.
+    /// A one-line description of the command, shown by `help`.
     pub summary: &'static str,
     /// Additional help text; may be empty.
     pub details: &'static str,
-    /// How it is carried out.
+    /// The operation that the session performs for this command.
     pub action: Action,
 }
 
-/// The headings of `help`, in their order.
+/// The headings under which `help` groups the commands, in display order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::console) enum Section {
-    /// Queries of nodes and ledgers.
+    /// Commands that query nodes and ledgers.
     Chain,
-    /// Users' contracts and their names.
+    /// Commands that deploy and call contracts, or use the contract name service.
     Contracts,
-    /// SQL.
+    /// SQL statements on tables.
     Tables,
-    /// Sealers and observers.
+    /// Commands that add and remove a group's sealers and observers.
     Membership,
-    /// Which groups a node runs.
+    /// Commands that control which groups a node runs.
     Groups,
-    /// Block limits.
+    /// Commands for the group's system configuration, such as block limits.
     Configuration,
-    /// The committee.
+    /// Commands for the governance committee's members, weights and threshold.
     Governance,
     Permissions,
-    /// Freezing and unfreezing of contracts and accounts.
+    /// Commands that freeze and unfreeze contracts and accounts.
     LifeCycle,
-    /// The signing account.
+    /// Commands that create and select the account that signs transactions.
     Accounts,
-    /// The console itself.
+    /// Commands that control the console itself, such as `help` and `quit`.
     Console,
 }
 
 impl Section {
-    /// All of them.
+    /// All sections, in the order in which `help` prints them.
     pub(in crate::console) const ALL: [Self; 11] = [
         Self::Chain,
         Self::Contracts,
@@ -64,7 +64,7 @@ impl Section {
         Self::Console,
     ];
 
-    /// The heading.
+    /// Returns the heading that `help` prints for this section.
     pub(in crate::console) const fn title(self) -> &'static str {
         match self {
             Self::Chain => "Chain and nodes",
@@ -82,46 +82,47 @@ impl Section {
     }
 }
 
-/// How a command is carried out.
+/// The operation that the session performs to execute a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) enum Action {
-    /// A node is asked over RPC.
+    /// Sends a JSON-RPC query to a node.
     Query(RpcQuery),
-    /// An administrative method that changes or queries one group of a node.
+    /// Calls the named administrative JSON-RPC method, which changes or queries one group on one node.
     Group(&'static str),
-    /// An account's transaction calls a contract of the ledger.
+    /// Sends a transaction that calls a system contract.
     Send(Function),
-    /// A contract of the ledger is read.
+    /// Makes a read-only call of a system contract.
     Read(View),
-    /// A user's contract is deployed, called or named.
+    /// Deploys, calls, registers or looks up a user's contract.
     Contract(ContractAction),
-    /// One of the permissions read, send and deploy is shown or changed.
+    /// Shows or changes the `read`, `send` or `deploy` permission.
     Permission(PermissionAction),
-    /// The line is an SQL statement.
+    /// Executes the line as an SQL statement.
     Sql,
-    /// The calls of a transaction are shown.
+    /// Shows the tree of calls that a transaction made.
     Trace,
-    /// The nodes that can be named as endPoint.
+    /// Lists the running nodes that can be given as an `endPoint` argument.
     Connections,
-    /// The edition of the cryptography.
+    /// Shows whether the consortium uses standard (ECDSA) or SM cryptography.
     CryptoType,
-    /// The account that signs.
+    /// Shows the account that currently signs transactions.
     CurrentAccount,
-    /// All accounts that can sign.
+    /// Lists the accounts that are available for signing.
     Accounts,
-    /// Writes a new key file.
+    /// Generates an account and writes its key to a new file.
     NewAccount,
     /// Changes the account that signs.
     LoadAccount,
     /// Switches to another group.
     Switch,
-    /// Explains.
+    /// Lists the commands, or prints the help of one command.
     Help,
     /// Ends the console.
     Quit,
 }
 
-/// The commands about users' contracts. The last four use the name service.
+/// An operation on a user's contract. `DeployNamed`, `CallNamed`, `Register` and `Query` use the contract name service
+/// (CNS).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) enum ContractAction {
     Deploy,
@@ -133,7 +134,8 @@ pub(in crate::console) enum ContractAction {
     Query,
 }
 
-/// The commands about permissions. The last three concern an administrator's list.
+/// An operation on a group's permissions. `Grant` and `Revoke` are committee votes. The variants ending in `Accounts`
+/// work on the list of accounts that an administrator maintains without votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) enum PermissionAction {
     List,
@@ -144,29 +146,29 @@ pub(in crate::console) enum PermissionAction {
     ListAccounts,
 }
 
-/// A method of a node's RPC.
+/// The JSON-RPC method behind a query command, and the format of its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) struct RpcQuery {
-    /// Its name.
+    /// The name of the JSON-RPC method.
     pub method: &'static str,
-    /// Whether the group is its first parameter.
+    /// Whether the method takes the current group's id as its first parameter.
     pub takes_group: bool,
-    /// How its result is shown.
+    /// The format in which the method's result is printed.
     pub shape: ResultFormat,
 }
 
-/// How a result is shown.
+/// The format in which the result of a JSON-RPC query is printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) enum ResultFormat {
-    /// As JSON.
+    /// Prints the result as indented JSON.
     Json,
-    /// A text or a short list on one line.
+    /// Prints a string or a short list on one line.
     Line,
-    /// A quantity, as a decimal number.
+    /// Prints a hex quantity as a decimal number.
     Number,
-    /// The totals of a ledger, as decimal numbers.
+    /// Prints the counters of `getTotalTransactionCount` as decimal numbers.
     Totals,
-    /// As JSON; this text replaces null and empty code.
+    /// Prints the result, or the given message if the result is null or `0x`.
     OrNothing(&'static str),
 }
 
@@ -197,7 +199,7 @@ impl CommandSpec {
         Self { details, ..self }
     }
 
-    /// How it is typed.
+    /// Returns the command's usage line: its name followed by its parameters, with optional ones in brackets.
     pub(in crate::console) fn usage(&self) -> String {
         let mut text = self.name.to_owned();
         for parameter in self.parameters {
