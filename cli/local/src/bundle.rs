@@ -63,7 +63,7 @@ pub(crate) struct FolderArgs {
     namespace: Option<String>,
 }
 
-/// Carries a command out; false when something is wrong with a bundle.
+/// Runs a `bundle` subcommand. Returns `false` if the bundle is incomplete, invalid or refused.
 pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
     match command {
         Command::Export { args, location } => export(global, location, args),
@@ -73,7 +73,7 @@ pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool
     }
 }
 
-/// Writes a bundle; false when something was left out of it.
+/// Exports a bundle to standard output. Returns `false` if some data had to be omitted.
 fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyhow::Result<bool> {
     let (local, known) = read_manifests(global, location)?;
     export::check_names(&known, args)?;
@@ -84,13 +84,13 @@ fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyh
     export::write(&documents, &notes, &origin, global.output)
 }
 
-/// Prints the changes of an import; false if any is refused.
+/// Prints the changes that importing a bundle would make. Returns `false` if any object would be refused.
 fn compare(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
     let (_, known) = read_manifests(global, location)?;
     plan_import(&known, args)?.print_diff(global.output)
 }
 
-/// Writes a bundle into the folder: all of it, or nothing when something is refused, which gives false.
+/// Imports a bundle into the folder of manifests. If any object is refused, writes nothing and returns `false`.
 fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
     ensure!(
         location.folder.is_dir(),
@@ -112,7 +112,7 @@ fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyh
     plan.print_result(global.output)
 }
 
-/// The manifests of the folder, with the statuses that `althing up` wrote last.
+/// Reads the selected namespace's manifests from the folder, and attaches the statuses that `althing up` last recorded.
 fn read_manifests(global: &GlobalArgs, location: &FolderArgs) -> anyhow::Result<(LocalView, NamespaceManifests)> {
     let local = LocalView::new(&state::directory(global)?);
     let mut all = up::read(&location.folder)?.namespaces;
@@ -153,7 +153,8 @@ fn read_genesis_documents(
     found
 }
 
-/// The new content of each affected file. Its other objects are kept, because absence from a bundle does not mean deletion.
+/// Returns the new content of each file that an import changes. A file's other objects are kept, because absence from a
+/// bundle does not mean deletion.
 fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::Result<BTreeMap<PathBuf, String>> {
     let mut all: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
     for document in written {
@@ -183,7 +184,7 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
         .collect()
 }
 
-/// All objects of an agency share one file.
+/// Returns the name of the file that stores an imported object. An Agency and its Nodes share one file.
 fn file_of(document: &Document) -> String {
     let of = |agency: &str| format!("from-{agency}.yaml");
     match document.kind.kind.as_str() {
@@ -197,7 +198,7 @@ fn is_same(one: &Value, document: &Document) -> bool {
     one["kind"] == document.kind.kind.as_str() && one["metadata"]["name"] == document.name.as_str()
 }
 
-/// The file of the folder that has the object already.
+/// Returns the file in `folder` that already declares the object, if any.
 fn containing_file(folder: &Path, document: &Document) -> anyhow::Result<Option<PathBuf>> {
     for path in manifest_files(folder)? {
         if documents(&path)?.iter().any(|one| is_same(one, document)) {
@@ -207,7 +208,7 @@ fn containing_file(folder: &Path, document: &Document) -> anyhow::Result<Option<
     Ok(None)
 }
 
-/// The documents of a file; none of one that is not there.
+/// Reads the YAML documents of a file. Returns an empty list if the file does not exist.
 fn documents(path: &Path) -> anyhow::Result<Vec<Value>> {
     if !path.exists() {
         return Ok(vec![]);
@@ -217,7 +218,7 @@ fn documents(path: &Path) -> anyhow::Result<Vec<Value>> {
     Ok(found.into_iter().filter(Value::is_object).collect())
 }
 
-/// Under another name first, so that no reader sees half a file.
+/// Replaces a file atomically by writing a temporary file and renaming it, so that no reader sees partial content.
 fn replace(path: &Path, text: &str) -> anyhow::Result<()> {
     let new = path.with_extension("new");
     fs::write(&new, text).with_context(|| format!("write {}", new.display()))?;

@@ -20,7 +20,7 @@ pub(super) enum Closure {
 }
 
 impl Closure {
-    /// None while the bridge carries transfers.
+    /// Determines why the bridge is closed, from both chains and the agents' reports. Returns `None` if it is open.
     pub(super) async fn find(context: &BridgeContext, bridge: &Bridge<'_>) -> anyhow::Result<Option<Self>> {
         let minted = bridge.amounts(Side::Home).await?.held;
         let locked = bridge.amounts(Side::Foreign).await?.held;

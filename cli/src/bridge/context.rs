@@ -43,6 +43,7 @@ pub(super) struct Choice {
 /// `status`, and every request of the `bridge` commands is safe to repeat.
 const ATTEMPTS: usize = 3;
 
+/// The context of a `bridge` command: the selected Bridge's validated manifest, and clients for its two chains.
 pub(super) struct BridgeContext {
     pub declared: ValidatedBridge,
     /// The accounts with which the bridge agents sign, by agency name. Agencies whose account is not known yet are

@@ -81,7 +81,7 @@ struct TransferArgs {
     no_wait: bool,
 }
 
-/// Runs a command.
+/// Runs a `bridge` subcommand on the backend's namespace. Returns `true` on success; every failure is an error.
 pub async fn run(backend: Arc<dyn Backend>, options: &Options, format: Format) -> anyhow::Result<bool> {
     let context = Box::pin(BridgeContext::open(&backend, &options.choice)).await?;
     match &options.command {

@@ -19,7 +19,8 @@ pub struct ExportArgs {
 }
 
 impl ExportArgs {
-    /// All own agencies, with their signatures over this group.
+    /// Returns the arguments that export `group` and all of this namespace's agencies, with their signatures of its
+    /// genesis.
     pub fn of_group(group: &str) -> Self {
         Self {
             agencies: vec![],

@@ -27,7 +27,12 @@ pub type GenesisDocuments = BTreeMap<GroupName, String>;
 /// omitted, which is safe because agencies compare the hash and use the document only to explain a mismatch.
 const DOCUMENT_BYTES_MAX: usize = 65_536;
 
-/// Writes the bundle; false if `notes` list omissions.
+/// Prints the bundle to standard output, and `notes` about omitted data to standard error. Returns `true` if there are
+/// no notes. `origin` names the namespace in error messages.
+///
+/// # Errors
+///
+/// Fails if the bundle is empty, contains a private key or cannot be written.
 pub fn write(documents: &[Value], notes: &[String], origin: &str, output: Format) -> anyhow::Result<bool> {
     ensure!(
         !documents.is_empty(),
@@ -233,7 +238,7 @@ fn signed_genesis(
     all
 }
 
-/// The agency's signed change requests for the groups of this export.
+/// Returns the agency's signed requests for membership and committee changes in the groups of this export.
 fn signed_requests(manifests: &NamespaceManifests, args: &ExportArgs, agency: &str) -> Vec<SignedRequests> {
     let groups = signed_groups(manifests, args);
     let of_group = |group: &Group| {
@@ -272,7 +277,7 @@ fn without_nulls(value: &mut Value) {
     }
 }
 
-/// Documents as a file holds them.
+/// Serialises manifests as a multi-document YAML file.
 pub fn yaml(documents: &[Value]) -> anyhow::Result<String> {
     let texts: Result<Vec<_>, _> = documents.iter().map(serde_yaml::to_string).collect();
     Ok(texts.context("write YAML")?.join("---\n"))

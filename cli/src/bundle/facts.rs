@@ -32,7 +32,8 @@ fn verify_attestation(
     checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| NotExportable::Attestation(obstacle.message))
 }
 
-/// The attested facts of an agency, or its unsigned request while it has no certificate.
+/// Returns the signed public facts of an agency, or its unattested certificate signing request if it has no certificate
+/// yet. Fails if it has neither, or if the attestation is invalid.
 pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAgency, NotExportable> {
     let status = agency.status.as_ref().ok_or(NotExportable::NoCertificate)?;
     let certificate = status.certificate.clone();

@@ -9,8 +9,8 @@
 //!   cluster | folder                             └─▶ diff ──▶ import ─▶ cluster | folder
 //! ```
 //!
-//! Own agencies and nodes become `external` ones. No private key is read, let alone written. `local/src/bundle.rs` reads and writes the facts of this
-//! machine, `kubernetes/src/bundle` those of a cluster; all else is pure, but for reading the bundle's file.
+//! This module builds, validates and compares bundles. Each program supplies the namespace's objects and stores the
+//! imported ones: `althing` in a folder of manifests, and `kubectl althing` on a cluster.
 
 mod args;
 mod diff;

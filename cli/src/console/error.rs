@@ -36,7 +36,7 @@ pub(super) enum Refusal {
     /// A contract call ran out of gas.
     #[error("{message}")]
     OutOfGas { message: String },
-    /// The contract is not there, or has no such function.
+    /// The system contract that the command needs does not exist on this chain, or lacks the function.
     #[error(
         "{node} does not know {command}: the contract at {contract} has no such function on the chain of group {group}"
     )]
@@ -64,7 +64,7 @@ impl Refusal {
         }
     }
 
-    /// Arguments that do not fit a contract's ABI or a table's fields.
+    /// Creates the usage error for arguments that do not match a contract's ABI or a table's fields.
     pub(super) fn usage(error: anyhow::Error) -> Self {
         ParseError::Unfit(describe_error(&error)).into()
     }

@@ -2,7 +2,7 @@
 
 use althing_types::text::is_unprintable;
 
-/// The part of a rejected word that an error quotes.
+/// The maximum number of characters of rejected input that an error message quotes.
 const QUOTED_CHARS_MAX: usize = 140;
 
 /// Shortens user input to the length that an error message may quote.

@@ -2,8 +2,7 @@
 //! Kubernetes namespace.
 //!
 //! ```text
-//! words, pipe or prompt ─▶ parse ─▶ Session ─▶ Reply ─▶ render
-//!                            table: the commands as data
+//! arguments, pipe or prompt ─▶ parse ─▶ Command ─▶ Session ─▶ Reply ─▶ render
 //! ```
 //!
 //! - `run`, `prompt` and `history` read commands from the program's arguments, a pipe or a terminal.

@@ -11,7 +11,8 @@ use super::error::Refusal;
 /// FISCO's status of a call that ran out of gas.
 const OUT_OF_GAS: u64 = 12;
 
-/// FISCO's receipt, or its answer to `call`, which has only status and output.
+/// The result of an execution, parsed from a FISCO transaction receipt or from the response to `call`. The latter has
+/// only a status and an output.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Outcome {

@@ -23,7 +23,12 @@ use crate::terminal::output::{self, Format};
 /// store, written in hex.
 const LINE_MAX: usize = 1024 * 1024;
 
-/// Opens a console on a namespace.
+/// Runs the console against a namespace, and returns the exit status for the process.
+///
+/// # Errors
+///
+/// Fails if the options name an unusable node, agency or key file, or if input or output fails. A command that fails is
+/// reported through the exit status instead.
 pub async fn run(backend: Arc<dyn Backend>, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {
     let mut session = Session::new(backend, options)?;
     if let Some(file) = &options.pem {

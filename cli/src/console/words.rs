@@ -10,8 +10,10 @@ pub(super) enum SplitError {
     OpenList,
 }
 
-/// Splits a contract's command at white space. Unlike in a shell, a quotation mark counts only at the start of a word, so that JSON
-/// arrives unchanged. A word that begins with `[` or `(` is kept as it is, up to its closing bracket.
+/// Splits the line of a contract command into words at white space. Fails if a quotation mark or bracket is not closed.
+///
+/// Unlike in a shell, a quotation mark is special only at the start of a word, so that JSON passes through unchanged. A
+/// word that begins with `[` or `(` is kept verbatim up to its closing bracket.
 pub(super) fn split_keeping_lists(line: &str) -> Result<Vec<String>, SplitError> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii_start();
@@ -51,7 +53,7 @@ pub(super) fn unquote(text: &str) -> Option<(String, &str)> {
     }
 }
 
-/// The text after the list that `rest` begins with.
+/// Skips the bracketed array or tuple at the start of `rest`, and returns the text after it.
 fn skip_list(mut rest: &str) -> Result<&str, SplitError> {
     let mut depth = 0_usize;
     loop {

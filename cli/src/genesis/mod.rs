@@ -29,6 +29,11 @@ pub enum Command {
     },
 }
 
+/// Runs `althing genesis accounts`, which prints the converted accounts. Returns `true` on success.
+///
+/// # Errors
+///
+/// Fails if the file cannot be read or its accounts cannot be converted.
 pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let Command::Accounts { file } = command;
     let imported = read(file).and_then(|text| alloc::import(&text));

@@ -44,6 +44,11 @@ pub enum Command {
     },
 }
 
+/// Runs `althing import fisco`, which writes the manifests and prints a summary. Returns `true` on success.
+///
+/// # Errors
+///
+/// Fails if the nodes' files cannot be read or converted, or if the output folder is not empty or not writable.
 pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let Command::Fisco { folder, out, name } = command;
     let name = ConsortiumName::new(name.as_str()).context("--name")?;

@@ -13,14 +13,15 @@ use crate::describe_error;
 use crate::status::Platform;
 use crate::terminal::output;
 
-/// The heading under which `--help` lists the options of every command.
+/// The heading under which `--help` lists the options that all commands share.
 pub const GLOBAL_OPTIONS: &str = "Global options";
-/// The first argument with which `kubectl_complete-althing` asks for candidates.
+/// The hidden first argument with which the script `kubectl_complete-althing` requests completions from the program.
 const COMPLETE: &str = "__complete";
 /// The number of examples in a program's top-level help. A subcommand's help shows all of its examples.
 const FIRST_EXAMPLES: usize = 3;
 
-/// Parses the arguments of the process. Like `--help`, the commands `completion` and `man` are answered here, and end the process.
+/// Parses the process's command-line arguments. Like `--help`, the commands `completion` and `man` are handled here and
+/// exit the process.
 pub fn parse<P: Parser>(platform: Platform) -> P {
     let mut program = documented(P::command(), platform);
     let arguments: Vec<OsString> = std::env::args_os().collect();
@@ -45,7 +46,8 @@ fn end(outcome: anyhow::Result<()>) -> ! {
     std::process::exit(i32::from(outcome.is_err()))
 }
 
-/// The program under the name of its file, which shells and `man` know it by.
+/// Renames the clap command to the executable's file name, such as `kubectl-althing`, by which shells and `man` look it
+/// up.
 fn as_file(program: Command, platform: Platform) -> Command {
     let name = match platform {
         Platform::Machine => "althing",
@@ -91,7 +93,7 @@ fn candidates(mut program: Command, words: &[String]) -> String {
     format!("{found}:{}\n", if found.is_empty() { 0 } else { 4 })
 }
 
-/// The program with `completion` and `man`, and with examples in the help of each command.
+/// Adds the `completion` and `man` subcommands to a program, and examples to the help of every command.
 fn documented(program: Command, platform: Platform) -> Command {
     let shell = Arg::new("SHELL").required(true).value_parser(value_parser!(Shell));
     let folder = Arg::new("DIR").required(true).value_parser(value_parser!(PathBuf));
@@ -102,7 +104,8 @@ fn documented(program: Command, platform: Platform) -> Command {
     with_examples(program, platform, "")
 }
 
-/// `path` is the words that lead to the command, each followed by a space.
+/// Adds examples to the help of `command` and all its subcommands. `path` holds the subcommand names that lead to
+/// `command`, each followed by a space.
 fn with_examples(command: Command, platform: Platform, path: &str) -> Command {
     let count = if path.is_empty() { FIRST_EXAMPLES } else { usize::MAX };
     let lines = examples_of(platform, path).take(count);
@@ -120,7 +123,8 @@ fn examples_of(platform: Platform, path: &str) -> impl Iterator<Item = &'static 
     all.filter(move |line| format!("{line} ").starts_with(path))
 }
 
-/// The commands of a program that have no example, and the examples that it would refuse. Its tests expect none.
+/// Checks a program's help examples, for use in tests. Returns a message for each command that has no example, and for
+/// each example that does not parse.
 pub fn faults<P: Parser>(platform: Platform) -> Vec<String> {
     let program = documented(P::command(), platform);
     let mut faults = vec![];

@@ -25,6 +25,7 @@ impl Default for Progress {
 }
 
 impl Progress {
+    /// Creates a progress reporter, with a spinner if standard error is a terminal and `NO_COLOR` is not set.
     pub fn new() -> Self {
         let is_plain = !stderr().is_terminal() || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         let bar = (!is_plain).then(|| {
@@ -39,7 +40,7 @@ impl Progress {
         }
     }
 
-    /// Something was done; it stays visible.
+    /// Prints a permanent line that reports a completed step.
     pub fn done(&mut self, text: &str) {
         match &self.bar {
             Some(bar) => bar.println(text),
@@ -47,14 +48,15 @@ impl Progress {
         }
     }
 
-    /// Something is being done; only a terminal shows it, as the next comes soon.
+    /// Shows a short-lived step next to the spinner. Prints nothing if there is no spinner.
     pub fn step(&self, text: &str) {
         if let Some(bar) = &self.bar {
             bar.set_message(text.to_owned());
         }
     }
 
-    /// Something is waited for; the next replaces it.
+    /// Reports what the command is waiting for, as the spinner's message or else as a plain line. A repeat of the
+    /// previous text is ignored.
     pub fn waiting(&mut self, text: &str) {
         if self.last == text {
             return;
@@ -66,7 +68,8 @@ impl Progress {
         }
     }
 
-    /// As [`Self::waiting`], for a wait that is usually short.
+    /// Reports a wait that began at `start` and is usually short. Without a spinner, nothing is printed until the wait
+    /// has lasted longer than `QUIET`.
     pub fn waiting_since(&mut self, start: Instant, text: &str) {
         if start.elapsed() > QUIET {
             self.waiting(text);
@@ -75,7 +78,7 @@ impl Progress {
         }
     }
 
-    /// Clears the moving line.
+    /// Removes the spinner from the terminal.
     pub fn finish(&mut self) {
         if let Some(bar) = self.bar.take() {
             bar.finish_and_clear();

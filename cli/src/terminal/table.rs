@@ -7,9 +7,9 @@ use crate::terminal::wrap::elide_middle;
 
 /// The number of spaces between two columns of a table.
 const GAP: usize = 2;
-/// The columns of names, which alone may be shortened.
+/// The headers of the columns that hold names. Only these columns are shortened when a table is too wide.
 const NAMES: [&str; 7] = ["BRIDGE", "NODE", "EXTERNAL NODE", "OBJECT", "AGENCY", "NAME", "LEADER"];
-/// A shorter name tells too little.
+/// The minimum width, in characters, to which a column of names is shortened, so that the names stay recognisable.
 const NARROWEST: usize = 8;
 
 /// A text table with a header row, in which each column is as wide as its widest cell.

@@ -48,11 +48,17 @@ pub struct Backend {
 }
 
 impl Backend {
+    /// Creates a backend that reaches the nodes through the given status client.
     pub const fn new(client: StatusClient) -> Self {
         Self { client }
     }
 
-    /// Posts a request or a batch to the member that the status names as the group's source, and gives the whole response.
+    /// Sends a JSON-RPC request or batch to the node that the status selects for reading `group`, and returns the whole
+    /// response.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a method is not on the read-only allow-list, or if the node cannot be reached.
     pub async fn read(&self, status: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         only_reads(request)?;
         self.client.read(status, group, request).await
@@ -97,7 +103,8 @@ impl Backend {
         self.client.backend().abi_files().await
     }
 
-    /// For the refresh loop, and for votes. Chain data goes through [`Self::read`].
+    /// Returns the unrestricted status client, for polling the status and submitting votes. Pages read chain data
+    /// through [`Self::read`] instead.
     pub const fn client(&self) -> &StatusClient {
         &self.client
     }

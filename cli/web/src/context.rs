@@ -17,7 +17,7 @@ use crate::words::Language;
 #[derive(Clone, Debug)]
 pub struct Context {
     pub status: Arc<NamespaceStatus>,
-    /// The last blocks of the groups that have ever answered.
+    /// The recent blocks of each group. A group is absent until its blocks have been read once.
     pub recent: Arc<BTreeMap<GroupId, Recent>>,
     pub address: Address,
     pub language: Language,
@@ -29,7 +29,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// A request for `address` in English, at the beginning of 2027 in UTC: for tests of pages.
+    /// Creates a context for testing pages: a request for `address` in English, on 1 January 2027 in UTC.
     pub fn of(status: NamespaceStatus, address: &str) -> Self {
         Self {
             status: Arc::new(status),

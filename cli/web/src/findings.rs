@@ -1,4 +1,4 @@
-//! The findings of `doctor`, and the parts of a status that could not be read.
+//! Renders the problems that `doctor` finds, and notices about parts of the namespace's status that could not be read.
 
 use althing_bridge_types::Cause;
 use althing_cli::doctor::{Finding, Symptom};
@@ -60,7 +60,7 @@ fn item(cx: &Context, finding: &Finding, locations: &[&str]) -> Markup {
             (ui::icon(tone(finding)))
             div.stack {
                 h3 { span.unseen { (severity) } (ui::name(locations.join(", "))) (t!(cx, ": ", "：")) (headline) }
-                // Causes quote logs, nodes and the operator, which speak English.
+                // The details are not translated, because they quote English text from logs, nodes and the operator.
                 @if is_short && cx.language == Language::English { (details) } @else {
                     details { summary { (t!(cx, "Cause and remedy", "原因与处理方法（英文原文）")) } div.stack { (details) } }
                 }

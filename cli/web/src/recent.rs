@@ -1,4 +1,5 @@
-//! The last blocks of a group and its transactions a second, which the refresh loop keeps for charts and for the signers' table.
+//! Tracks a group's most recent blocks and its transactions per second. The server's polling loop keeps this data up to
+//! date for the charts and the table of block signers.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -13,7 +13,8 @@ use crate::console::account::{self, Account};
 use crate::console::answer::{Answer, Reply};
 
 impl Session {
-    /// The agency that signs unless a key file was loaded: the one that was chosen, else the only one.
+    /// Returns the agency whose governance account signs when no key file is loaded: the one that the user selected, or
+    /// else the namespace's only local agency.
     fn current_agency(&self) -> anyhow::Result<AgencyName> {
         let index = &self.index;
         let own: Vec<&AgencyName> = index.own.iter().collect();
@@ -69,7 +70,8 @@ impl Session {
         ))
     }
 
-    /// Signs with the key in `file` from now on, for `--pem` and `loadAccount`.
+    /// Makes the key in `file` the session's signing account, for `--pem` and `loadAccount`. Fails if the key does not
+    /// match the consortium's cryptography.
     pub(in crate::console) fn load_key(&mut self, file: &Path) -> anyhow::Result<()> {
         let account = Account::load(file)?;
         ensure!(
@@ -93,7 +95,8 @@ impl Session {
         })
     }
 
-    /// `word` is a local agency, a stored account's address, or a file.
+    /// Runs `loadAccount`, which changes the signing account. `word` is the name of a local agency, the address of a
+    /// stored account, or the path of a key file.
     pub(super) fn load_account(&mut self, word: &str) -> anyhow::Result<Reply> {
         if let Ok(agency) = self.own_agency(word) {
             (self.agency, self.loaded) = (Some(agency), None);
@@ -108,7 +111,7 @@ impl Session {
         Ok(Answer::Text(format!("signing as {address:#x}"), json!({ "account": address })).into())
     }
 
-    /// The accounts that `newAccount` has stored for this edition.
+    /// Returns the accounts that `newAccount` has stored and that match the consortium's cryptography.
     pub(super) fn stored_accounts(&self) -> Vec<Address> {
         self.cryptography().map(account::stored).unwrap_or_default()
     }

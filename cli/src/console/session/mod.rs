@@ -46,11 +46,11 @@ use super::{abi, help};
 use crate::backend::{Backend, RunningNode};
 use crate::status::NamespaceIndex;
 
-/// The selected node, group and agency, kept between commands.
+/// The state that the console keeps between commands: the selected node, group and signing account.
 pub(super) struct Session {
     index: NamespaceIndex,
     backend: Arc<dyn Backend>,
-    /// The node that `--node` names; without it any node that runs the group is asked.
+    /// The node selected with `--node`. If `None`, requests go to any node that runs the group.
     node: Option<NodeName>,
     /// The agency whose governance account signs, if one was selected with `--as` or `loadAccount`.
     agency: Option<AgencyName>,
@@ -65,7 +65,8 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Fails if `--node` names no running node, or `--as` no own agency.
+    /// Creates a session from the command-line options. Fails if `--node` does not name a running node, or `--as` does
+    /// not name a local agency.
     pub(super) fn new(backend: Arc<dyn Backend>, options: &ConsoleArgs) -> anyhow::Result<Self> {
         let mut session = Self {
             index: backend.inventory()?.index,

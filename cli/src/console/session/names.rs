@@ -19,7 +19,7 @@ use crate::terminal::table::Table;
 /// The console command that lists the accounts that may register contract names. Permission errors refer to it.
 const MANAGERS: &str = "listCNSManager";
 
-/// One version of a name.
+/// An entry of the contract name service: the address and ABI that are registered for one version of a name.
 #[derive(Debug, Serialize, Deserialize)]
 struct Registration {
     name: String,

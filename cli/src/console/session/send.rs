@@ -187,7 +187,7 @@ impl Session {
         }
     }
 
-    /// How far a vote that was recorded has come.
+    /// Reads the governance state from `node`, and counts the votes for the requested change.
     async fn tally(&self, node: &RunningNode, command: &'static str, request: &ChangeRequest) -> anyhow::Result<Tally> {
         Ok(self.count_votes(&self.chain_view(node).await?, command, request))
     }
@@ -244,7 +244,8 @@ impl Session {
         }
     }
 
-    /// Describes the consequences of a vote that passed.
+    /// Returns a note on when a change that has passed takes effect, for changes of membership and configuration.
+    /// Returns `None` for other changes.
     fn describe_effect(&self, request: &ChangeRequest) -> Option<String> {
         let name = self.names().subject(&request.subject());
         match request {

@@ -25,7 +25,7 @@ pub(crate) enum SyntaxError {
     Parser(ParserError),
 }
 
-/// Reads one statement. The error says what was expected where.
+/// Parses one SQL statement. The error states what was expected and at which position.
 pub(crate) fn parse(text: &str) -> Result<Statement, SyntaxError> {
     if has_comment(text) {
         return Err(SyntaxError::Comment);

@@ -133,7 +133,8 @@ fn given(cx: &Context, open: &Open<'_>, vote: &Vote) -> Markup {
     }
 }
 
-/// Says why buttons are missing.
+/// Renders notices that explain why the user cannot vote on a change, such as a missing Kubernetes permission or a
+/// stalled group.
 fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
     let group = &open.approval.group;
     if open.approval.ballot.is_none() {

@@ -121,7 +121,7 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
     let Ok(id) = id.parse::<ChangeId>() else {
         return Ok(Answer::NotFound);
     };
-    // The status that all pages share may be older than a vote from another tab.
+    // Fetch the status again, because the shared copy may predate a vote from another tab.
     let cx = &fetch_again(cx, backend).await?;
     let refuse = |why: String| {
         let notice = ui::callout(
@@ -154,7 +154,8 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
             "该变更风险较高。如要批准，请输入 {name}。"
         ));
     }
-    // The call names this look's block, so the chain refuses it if the vote or the committee changes on its way (ADR 0030).
+    // The call names the block that was just read, so the chain rejects it if the vote or the committee changes before
+    // it is executed (ADR 0030).
     let act = althing_cli::vote::act(&cx.status, open.approval, offer.agency, offer.is_withdrawal)?;
     let hash = backend.client().submit(&cx.status, &act).await?;
     let receipt = tokio::time::timeout(TIMEOUT, receipt(cx, backend, &open, hash))
@@ -193,7 +194,8 @@ async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -
     }
 }
 
-/// `cx` has the status after the vote, and `before` the change as it was voted on.
+/// Renders the page that reports a vote's outcome. `cx` holds the status after the vote, `before` is the change as it
+/// was voted on, and `receipt` is `None` if the wait timed out.
 fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receipt: Option<&Receipt>) -> Page {
     let agency = offer.agency;
     let id = before.approval.id;

@@ -16,7 +16,7 @@ pub(super) fn card(view: View<'_>) -> Markup {
     let account = view.account();
     let field = |name| cx.address.query.get(name).unwrap_or_default();
     let order = plan::order(view);
-    // An empty form is not yet a wrong one.
+    // Show no validation error until an amount has been entered.
     let mistake = order
         .as_ref()
         .err()

@@ -147,7 +147,7 @@ fn figures(cx: &Context, bridge: &BridgeState) -> Markup {
     }
 }
 
-/// The card of the overview; nothing without a bridge.
+/// Renders the summary of all bridges for the Overview page. The markup is empty if there is no bridge.
 pub(crate) fn overview_card(cx: &Context) -> Markup {
     let item = |bridge: &BridgeState| {
         let locked = View::of(cx, bridge).zip(bridge.sums);

@@ -121,7 +121,7 @@ pub(super) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64
     U256::deserialize(deserializer).map(|number| number.saturating_to())
 }
 
-/// One group of a status.
+/// A client for reading one group's ledger through the namespace's nodes.
 #[derive(Clone, Copy)]
 pub(super) struct Chain<'a> {
     pub backend: &'a Backend,

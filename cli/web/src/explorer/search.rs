@@ -55,7 +55,7 @@ impl Sought {
 struct Hit {
     kind: String,
     label: String,
-    /// The group that has it.
+    /// The name of the group on whose chain the result was found; `None` for nodes, agencies and groups.
     location: Option<String>,
     href: String,
     /// Whether this is an exact match. It is `false` for a partial name, and for an address or ABI file that the group
@@ -63,7 +63,7 @@ struct Hit {
     is_exact: bool,
 }
 
-/// Nodes, agencies and groups.
+/// Searches the namespace's nodes, agencies and groups by name, and its nodes also by nodeID prefix.
 fn in_status(cx: &Context, text: &str) -> Vec<Hit> {
     let text = text.to_lowercase();
     let digits = text.strip_prefix("0x").unwrap_or(&text);
@@ -148,7 +148,7 @@ async fn on_chain(cx: &Context, chain: Chain<'_>, memory: &Memory, sought: &Soug
             let code: Bytes = answers.take()?;
             let balance: U256 = answers.take()?;
             let nonce: U256 = answers.take()?;
-            // FISCO's transactions leave no trace in the sender's state.
+            // Also look for transactions, because those in FISCO's format do not increment the sender's nonce.
             let is_exact = !code.is_empty()
                 || !(balance | nonce).is_zero()
                 || !chain.list(Some(*address), None, 1).await?.transactions.is_empty();
@@ -203,7 +203,8 @@ pub(super) async fn page(cx: &Context, backend: &Backend, memory: &Memory, text:
     let mut failed = Vec::new();
     if (1..=TEXT_BYTES_MAX).contains(&text.len()) {
         hits = in_status(cx, text);
-        // A registered contract must not get in the way of a node's name.
+        // Skip the chains if the name is exactly that of a node, agency or group, so that a registered contract cannot
+        // compete with it.
         if !(matches!(sought, Sought::Name(_)) && hits.iter().any(|hit| hit.is_exact)) {
             let mut searches = Vec::new();
             for group in &cx.status.groups {

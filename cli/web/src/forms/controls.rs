@@ -19,7 +19,7 @@ pub(super) struct Proposal {
     pub(super) afterwards: Markup,
 }
 
-/// Why a form writes nothing.
+/// The message that explains why a form's input produces no manifest.
 #[derive(Clone)]
 pub(super) struct Refusal(pub(super) Markup);
 

@@ -48,7 +48,7 @@ pub(super) struct Sources<'a> {
 }
 
 impl<'a> Sources<'a> {
-    /// `None` if the status has no manifests.
+    /// Loads the namespace's manifests and their files. Returns `None` if the status has no manifests.
     pub(super) fn read(status: &'a NamespaceStatus) -> anyhow::Result<Option<Self>> {
         let Some(manifests) = status.manifests.as_deref() else {
             return Ok(None);
@@ -123,7 +123,7 @@ impl<'a> Sources<'a> {
         });
         let (path, text, range, group) = found.with_context(|| format!("no file declares Group {name}"))?;
         let (extent, range, before) = if self.status.platform == Platform::Machine && yaml::may_hold_secret(text) {
-            // Written anew, because a comment beside it may belong to the Secret.
+            // Serialise the Group afresh, because a comment next to it may belong to the Secret.
             let alone = yaml::append("", &group)?;
             (Extent::Document(name.clone()), 0..alone.len(), alone)
         } else {
@@ -160,7 +160,8 @@ impl<'a> Sources<'a> {
         let mut manifests = old.clone();
         manifests.nodes.extend(read.nodes.clone());
         manifests.groups.extend(read.groups.clone());
-        // These checks ask only whether a group has a record: one that has keeps its number against a new one.
+        // Empty genesis records suffice: validation only checks that a record exists, which lets a group keep its id
+        // against a new group.
         let recorded: BTreeSet<_> = self.status.groups.iter().filter_map(|it| it.name.clone()).collect();
         let ctx = controller::Context {
             manifests: &manifests,
@@ -205,7 +206,7 @@ impl Draft {
         format!("{}{ending}", self.path.file_name().unwrap_or_default().display())
     }
 
-    /// The line that applies it, once it is saved.
+    /// Returns the `althing up` or `kubectl apply` command that applies the draft once it is saved.
     pub(super) fn command(&self, status: &NamespaceStatus) -> String {
         let quoted = |path: &Path| {
             shlex::try_quote(&path.display().to_string())

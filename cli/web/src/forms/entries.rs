@@ -28,7 +28,8 @@ struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    /// The group that the address names, else the first, and its control.
+    /// Renders the group selector, and returns it with the group named in the URL, or else the first group. The result
+    /// is an error if that group is unknown or its chain cannot be read.
     fn chosen(cx: &'a Context, sources: &Sources<'a>) -> (Markup, Result<Self, Refusal>) {
         let names = || sources.manifests.groups.keys();
         let name = names().find(|it| cx.address.query.get("group").is_none_or(|wanted| it.as_str() == wanted));

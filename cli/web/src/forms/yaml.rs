@@ -69,7 +69,7 @@ pub(super) fn edit_agreed(text: &str, range: Range<usize>, edit: impl FnOnce(&mu
     Ok(format!("{}{edited}{}", &text[..range.start], &text[range.end..]))
 }
 
-/// A line of a comparison, with its number in the new text.
+/// One line of a diff. Kept and added lines carry their line number in the new text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Line<'a> {
     Kept(usize, &'a str),

@@ -43,11 +43,11 @@ impl Theme {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Frame {
     pub theme: Theme,
-    /// The status is an old one, and the nodes are being asked.
+    /// Whether the status is stale and a new one is still being fetched.
     pub is_loading: bool,
     /// The last time that any node responded. It is set only while none does.
     pub last_heard: Option<Timestamp>,
-    /// The reason why the namespace cannot be read. The status is an old one then.
+    /// The error that prevents the namespace from being read, if any. The page then shows the last known status.
     pub failure: Option<String>,
     /// The identifier of this server process. The browser script accepts only responses with the same identifier.
     pub run: String,

@@ -94,7 +94,7 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
     let own = cx.status.own_nodes().count();
     let callout = if silent.len() == own {
         let mut commands = cx.status.findings.iter().flat_map(|finding| &finding.commands);
-        // Without a process on record, the nodes were stopped on purpose.
+        // If no node process is recorded, the nodes were stopped deliberately, so suggest `up`.
         let fallback = format!(
             "{} {}",
             cx.status.platform.program(),
@@ -121,7 +121,8 @@ pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
     }
 }
 
-/// Wrapped tokens that nothing backs are still accepted in payment, so every reader should know.
+/// Renders a banner for each bridge that has minted more wrapped tokens than it has locked. It appears on every page,
+/// because unbacked tokens are still accepted in payment.
 fn deficits(cx: &Context) -> Markup {
     let title = t!(
         cx,

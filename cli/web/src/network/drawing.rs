@@ -63,7 +63,7 @@ impl Links {
     }
 }
 
-/// The nodes of each agency. With a group, only its members and their agencies.
+/// Groups the nodes by agency name. If `only` is given, the result has only that group's members and their agencies.
 fn by_agency<'a>(status: &'a NamespaceStatus, only: Option<&GroupState>) -> BTreeMap<&'a str, Vec<&'a NodeState>> {
     let idle = status.agencies.iter().filter(|_| only.is_none());
     let mut agencies: BTreeMap<_, Vec<_>> = idle.map(|it| (it.name.as_str(), vec![])).collect();

@@ -114,7 +114,7 @@ fn agency_item(cx: &Context, agency: &AgencyState) -> Markup {
 
 fn nodes(cx: &Context) -> Markup {
     let mut all: Vec<&NodeState> = cx.status.nodes.iter().collect();
-    // A fault must not hide on a later page.
+    // If the table is paginated, list unhealthy nodes first so that they are not hidden on a later page.
     if all.len() > ROWS_MAX {
         all.sort_by_cached_key(|it| std::cmp::Reverse(states::node(cx, it).tone));
     }

@@ -25,7 +25,7 @@ pub(super) fn card(cx: &Context, group: &GroupState, title: &Markup) -> Markup {
         .status
         .members(group.id)
         .map(|(node, member)| (states::node_link(node), node.node_id, Some(member)));
-    // A partner's sealer may have no manifest here.
+    // Another agency's sealer may have no manifest in this namespace.
     let unnamed = group.sealers.iter().filter(|id| cx.status.node_by_id(id).is_none());
     let all: Vec<_> = named
         .chain(unnamed.map(|id| (states::node_by_id(cx, id), Some(*id), None)))

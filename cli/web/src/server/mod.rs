@@ -58,9 +58,11 @@ pub struct WebArgs {
 /// Commands shown on pages repeat them.
 ///
 /// # Errors
-/// If the namespace cannot be read at the start, or the port is taken.
+///
+/// Fails if the namespace cannot be read at the start, the port is in use, or the status polling task ends.
 pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>) -> anyhow::Result<ExitStatus> {
-    // A new port is a new origin. An earlier holder of a known port could have left a service worker there, which would see the key.
+    // Default to a random port, which is a fresh origin. An earlier user of a known port could have left a service
+    // worker there, which would see the key.
     let wanted = args.port.unwrap_or(0);
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, wanted)).await;
     let listener =
@@ -88,7 +90,7 @@ pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>)
                 Err(_) => tokio::time::sleep(Duration::from_millis(100)).await,
             },
             Some(()) = connections.next() => {}
-            // Pages that say "live" must not outlast the loop.
+            // Exit if polling has ended, because pages would otherwise present stale data as live.
             ended = &mut refreshing => anyhow::bail!("polling the namespace has stopped: {ended:?}"),
         }
     }

@@ -33,7 +33,7 @@ use crate::{routes, t};
 const READERS_MAX: usize = 64;
 /// The maximum size in bytes of a posted form.
 const FORM_BYTES_MAX: usize = 64 << 10;
-/// A page that has no current status after so long says that the nodes are being asked.
+/// How long a GET request waits for an up-to-date namespace status before it gets a loading page instead.
 const LOADING_AFTER: Duration = Duration::from_secs(2);
 /// The timeout for handling one request. It allows for a vote, which waits up to about half a minute for its block.
 const ROUTE_TIME_MAX: Duration = Duration::from_secs(60);

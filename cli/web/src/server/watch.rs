@@ -19,24 +19,25 @@ use tokio::time::{Instant, sleep_until};
 use crate::backend::Backend;
 use crate::recent::Recent;
 
-/// The least time from one refresh to the next.
+/// The minimum interval between two polls of the namespace's status.
 const PERIOD: Duration = Duration::from_millis(500);
 /// The interval after which pages are refreshed even if the status is unchanged, because their charts and relative
 /// times depend on the clock.
 const TICK: Duration = Duration::from_secs(5);
-/// Pages are told of a failure when a refresh takes longer. It exceeds [`TICK`], so the late result is always published.
+/// How long a poll may take before pages report a failure. It exceeds [`TICK`], so the late result is always published
+/// when it arrives.
 const LATE: Duration = Duration::from_secs(8);
 /// How long polling continues after the last request or subscriber, before it pauses.
 const LINGER: Duration = Duration::from_secs(10);
 
-/// The result of the last refresh.
+/// The result of the most recent poll of the namespace's status.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct LatestStatus {
     pub status: Arc<NamespaceStatus>,
     pub recent: Arc<BTreeMap<GroupId, Recent>>,
-    /// Set while no own node answers, or the refresh fails: the time of the last refresh that had an answer.
+    /// The last time that any of the namespace's nodes responded. It is set only while none responds or polling fails.
     pub last_heard: Option<Timestamp>,
-    /// The reason why the namespace could not be read. `status` is an earlier one then.
+    /// The error of the latest poll, if it failed. The status is then that of an earlier poll.
     pub failure: Option<String>,
     /// Whether polling is active. If `false`, the status may be arbitrarily old.
     pub is_current: bool,
@@ -70,14 +71,16 @@ impl Watch {
         self.latest.subscribe()
     }
 
-    /// A current status, or an old one if none comes within `patience`.
+    /// Returns the latest status. If polling was paused, waits up to `patience` for a fresh result before falling back
+    /// to the stale one.
     pub(super) async fn latest(&self, patience: Duration) -> LatestStatus {
         let mut updates = self.subscribe();
         drop(tokio::time::timeout(patience, updates.wait_for(|latest| latest.is_current)).await);
         self.latest.borrow().clone()
     }
 
-    /// A late refresh goes on, or a slow cluster would never be seen.
+    /// Awaits a poll, and publishes a failure notice if it takes longer than `patience`. The poll is not cancelled,
+    /// because a slow cluster's status would then never arrive.
     async fn await_refresh(
         &self,
         mut refreshing: impl Future<Output = LatestStatus> + Unpin,
@@ -151,7 +154,8 @@ async fn refresh(backend: &Backend, old: &LatestStatus, heard: &mut Option<Times
     }
 }
 
-/// Keeps the old blocks if no member gives new ones. The status already says which nodes do not answer.
+/// Returns a group's recent blocks, updated with any new ones, or `None` if they have never been read. If fetching
+/// fails, `old` is kept without an error, because the status already reports unreachable nodes.
 async fn follow(
     backend: &Backend,
     status: &NamespaceStatus,

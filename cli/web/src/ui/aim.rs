@@ -6,11 +6,12 @@ use althing_cli::status::Platform;
 /// The commands of `althing` that pages offer and that take `-n`. Others, such as `up`, act on the whole state directory.
 const NAMESPACED: [&str; 6] = ["approvals", "bridge", "console", "logs", "recover", "vote"];
 
-/// The line with the selectors and the namespace. Those of other programs stay as they are.
+/// Inserts the options in `selectors` and, where it applies, `-n namespace` into an `althing` or `kubectl` command
+/// line. Commands of other programs are unchanged.
 pub(super) fn aimed(platform: Platform, namespace: &str, selectors: &[String], line: &str) -> String {
     let aim = |command: &str| {
         let mut words: Vec<&str> = command.split(' ').collect();
-        // kubectl finds a plugin only if no option stands before its name.
+        // Insert the options after the subcommand, because kubectl finds a plugin only if no option precedes its name.
         let (at, is_namespaced) = match (platform, words.as_slice()) {
             (Platform::Machine, ["althing", verb, ..]) => (2, NAMESPACED.contains(verb)),
             (Platform::Cluster, ["kubectl", "althing", _, ..]) => (3, true),
@@ -28,7 +29,7 @@ pub(super) fn aimed(platform: Platform, namespace: &str, selectors: &[String], l
         words.join(" ")
     };
     match platform {
-        // A quoted path may hold any text.
+        // Do not split at `&&` here, because a quoted path may contain it.
         Platform::Machine => aim(line),
         Platform::Cluster => line.split(" && ").map(aim).collect::<Vec<_>>().join(" && "),
     }
