@@ -17,22 +17,23 @@ use serde_json::Value;
 use crate::doctor::Finding;
 use crate::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
 
-/// Bytes of an ABI file. A compiler's artefact also holds code and syntax trees.
+/// The maximum size of an ABI file, in bytes. The limit is generous because a compiler's artefact also holds code and
+/// syntax trees.
 pub const ABI_FILE_BYTES_MAX: usize = 8 << 20;
-/// ABI files of a namespace; further ones are ignored.
+/// The maximum number of ABI files that are read for a namespace. Further files are ignored.
 pub const ABI_FILES_MAX: usize = 500;
 /// The time limit of an administrative request. A node waits for requests in progress before it stops a group.
 pub const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The result of a backend, boxed so that the trait can be an object.
+/// The future that an asynchronous backend method returns. It is boxed so that `Backend` can be used as a trait object.
 pub type Pending<'a, T> = Pin<Box<dyn Future<Output = anyhow::Result<T>> + Send + 'a>>;
 
-/// A file that should hold a contract's ABI. It is not checked yet.
+/// A file that is expected to hold a contract's ABI, but has not been parsed yet.
 #[derive(Debug)]
 pub struct AbiFile {
-    /// `contracts/Token.json`, or `CONFIGMAP/KEY`.
+    /// The file's name: a path such as `contracts/Token.json`, or `CONFIGMAP/KEY` on a cluster.
     pub name: String,
-    /// Its content, or why that cannot be read.
+    /// The file's content, or the error that prevented reading it.
     pub text: anyhow::Result<String>,
 }
 
@@ -52,9 +53,9 @@ pub struct Inventory {
 #[derive(Clone, Debug)]
 pub struct ConfiguredNode {
     pub name: NodeName,
-    /// Whether it has an external database.
+    /// Whether the node is configured with an external database.
     pub has_store: bool,
-    /// Whether it has a backup target.
+    /// Whether the node is configured with a target for ledger backups.
     pub has_backups: bool,
 }
 
@@ -64,22 +65,25 @@ pub struct RunningNode {
     pub name: NodeName,
     /// The agency that administers the node.
     pub agency: AgencyName,
-    /// The `host:port` of its JSON-RPC listener.
+    /// The `host:port` of the node's JSON-RPC listener.
     pub end_point: String,
-    /// The id and name of each group that the manifests assign to it.
+    /// The id and name of each group that the manifests assign to the node.
     pub groups: Vec<(u32, GroupName)>,
 }
 
 /// The credentials that a request is sent with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// None are required. If the node restricts its clients, the administrator's are used.
+    /// The request needs no privileges. If the node restricts its clients, the administrator's credentials are used all
+    /// the same.
     Public,
-    /// Those of the agency's administrator. The request is sent only once, and may take [`ADMIN_TIMEOUT`].
+    /// The request is sent with the credentials of the agency's administrator. It is never retried, and may take up to
+    /// [`ADMIN_TIMEOUT`].
     Admin,
 }
 
-/// The operations that differ between this machine and a cluster.
+/// The input and output operations that commands need on a namespace. There is one implementation for processes on this
+/// machine and one for a Kubernetes cluster.
 pub trait Backend: Send + Sync {
     /// Returns whether the namespace is on this machine or on a cluster.
     fn platform(&self) -> Platform;

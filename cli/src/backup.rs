@@ -1,4 +1,6 @@
-//! `backup` and `restore` of ledgers. The node's program does the work, as it does for `store verify`.
+//! The commands that back up and restore ledgers.
+//!
+//! They select the nodes, and run `althing-node backup` with each node's configuration to do the work.
 
 use althing_operator::name::NodeName;
 use althing_types::backup::BackupStatus;
@@ -12,7 +14,7 @@ use crate::store::{Scratch, nodes_with, run_on_nodes};
 use crate::terminal::output::Format;
 use crate::terminal::paint::Style;
 
-/// The ledgers that a command is about.
+/// The arguments that select the nodes and groups whose ledgers a backup command works on.
 #[derive(Debug, Default, Args)]
 pub struct Ledgers {
     /// The nodes [default: each that has spec.backup]
@@ -65,7 +67,11 @@ pub enum Command {
     },
 }
 
-/// Returns whether all went well.
+/// Runs a `backup` subcommand on each selected node, and returns whether it succeeded on all of them.
+///
+/// # Errors
+///
+/// Fails if no node has a backup target, if a named node has none, or if the node's program cannot be run.
 pub async fn run(backend: &dyn Backend, command: &Command, format: Format) -> anyhow::Result<bool> {
     let (ledgers, doing, action, options) = match command {
         Command::Now { ledgers, full } => (ledgers, "backing up", "now", vec![full.then(|| "--full".to_owned())]),
@@ -143,7 +149,8 @@ pub async fn restore(backend: &dyn Backend, options: &RestoreOptions, format: Fo
     run_on_nodes(backend, &ledgers.select(backend)?, arguments, "restoring", format).await
 }
 
-/// The end of a line of `status` about a group.
+/// Describes a ledger's last successful backup and any failure since, for `status`. Returns the style and a text that
+/// continues a sentence beginning with "group N".
 pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
     let last = backup.last_good.and_then(|it| {
         let time = Timestamp::from_second(it.taken_at.try_into().ok()?).ok()?;

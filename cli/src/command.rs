@@ -16,7 +16,8 @@ use crate::{ExitStatus, bridge, console, describe_error, doctor, founding, recov
 /// The pause between two queries of `status --watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// One of the two programs: the options that it adds to the shared commands, and how it opens backends with them.
+/// The parts in which `althing` and `kubectl althing` differ: the options that a program adds to the shared commands,
+/// and how it opens backends from those options.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Program: Sized {
     /// The additional options of `recover`, `console` and `bridge`.
@@ -41,7 +42,7 @@ pub trait Program: Sized {
     fn without_nodes(&self) -> anyhow::Result<String>;
 }
 
-/// The program's own options of the command that is being run.
+/// The program-specific options of the running command, from which `Program::open` determines the namespace to open.
 pub enum Selection<'a, P: Program> {
     Namespace(&'a P::NamespaceOptions),
     Founding(&'a founding::Common<P::FoundingOptions>),

@@ -1,4 +1,4 @@
-//! Reads the keys that people name, and writes secrets to files.
+//! Reads private keys from files that the user names, and writes secrets to new files that only their owner can read.
 
 use std::env;
 use std::fs::{self, File, OpenOptions};
@@ -16,12 +16,13 @@ const PASSPHRASE_FILE: &str = "ALTHING_PASSPHRASE_FILE";
 const PASSPHRASE: &str = "ALTHING_PASSPHRASE";
 const FILE_BYTES_MAX: u64 = 64 * 1024;
 
-/// Reads a key file of any form. A passphrase is looked for only if the key has one.
+/// Reads a private key from a file in any supported format. A passphrase is requested only if the key is encrypted.
 pub(crate) fn read(purpose: KeyPurpose, file: &Path) -> anyhow::Result<PrivateKey> {
     open(purpose, file, &beginning(file)?)
 }
 
-/// The same, with the [`beginning`] of the file, which may be a pipe.
+/// Parses a private key from `bytes`, and requests a passphrase if the key is encrypted. The caller has read `bytes`
+/// from `file` with [`beginning`]. The file is not read again, because it may be a pipe.
 pub(crate) fn open(purpose: KeyPurpose, file: &Path, bytes: &[u8]) -> anyhow::Result<PrivateKey> {
     Ok(match PrivateKey::read(purpose, bytes, None) {
         Err(KeyError::Locked) => PrivateKey::read(purpose, bytes, Some(&passphrase(file)?)),
@@ -35,7 +36,9 @@ pub(crate) fn beginning(file: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     Ok(bytes)
 }
 
-/// Never from an argument, which other users of the machine can see.
+/// Obtains the passphrase of the key file `key`: from the file that `ALTHING_PASSPHRASE_FILE` names, from
+/// `ALTHING_PASSPHRASE`, or by prompting on the terminal. There is no command-line option, because other users of the
+/// machine can see a process's arguments.
 fn passphrase(key: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
     if let Some(file) = env::var_os(PASSPHRASE_FILE) {
         return beginning(file.as_ref())
@@ -53,7 +56,7 @@ fn passphrase(key: &Path) -> anyhow::Result<Zeroizing<Vec<u8>>> {
     Ok(terminal.read_secure_line()?.into_bytes().into())
 }
 
-/// Writes a new file that only its owner can read. It never overwrites one.
+/// Writes `text` to a new file that only its owner can read. Fails if the file already exists.
 pub(crate) fn create(file: &Path, text: &str) -> anyhow::Result<()> {
     create_with(file, |created| created.write_all(text.as_bytes()))
 }
@@ -63,7 +66,7 @@ fn create_with(file: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> 
     let mut created = created.with_context(|| format!("create {}, which must be a new file", file.display()))?;
     let written = write(&mut created).and_then(|()| created.sync_all());
     if written.is_err() {
-        // Half a key would block the next attempt. The write's error is the one to report.
+        // Remove the partial file, which would block the next attempt. The error of the write is the one to report.
         let _ = fs::remove_file(file);
     }
     written.with_context(|| format!("write {}", file.display()))

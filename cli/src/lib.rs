@@ -1,11 +1,37 @@
 //! The commands of `althing` and `kubectl althing`, independent of where the nodes run.
 //!
-//! Commands reach a namespace only through [`backend::Backend`], which `cli/local` implements for processes on this machine and
-//! `cli/kubernetes` for a cluster. Both programs include [`command::Command`] in their command lines. Most other modules are named
-//! after the command that they implement.
+//! Commands reach a namespace only through [`backend::Backend`], which `cli/local` implements for processes on this
+//! machine and `cli/kubernetes` for a cluster. Both programs include [`command::Command`] in their command lines.
 //!
-//! Results go to standard output, progress and errors to standard error. The exit code is 0 for success, 1 for failure, and
-//! 2 for an invalid command line or console line.
+//! An agency, node or bridge agent is *local* (or *own*) in the namespace that holds its keys, and *external* in
+//! namespaces that hold only its public facts.
+//!
+//! Results go to standard output, progress and errors to standard error. The exit code is 0 for success, 1 for failure,
+//! and 2 for an invalid command line or console line.
+//!
+//! # Modules
+//!
+//! The core:
+//!
+//! - `command` declares and dispatches the shared commands, and `outcome` turns their results into exit codes.
+//! - `backend` defines the input and output operations on a namespace.
+//! - `status` builds the model of a namespace's state that the commands and the web console read.
+//!
+//! The commands:
+//!
+//! - `doctor` diagnoses problems, and `logs` has the shared parts of printing a node's log.
+//! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public facts.
+//! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
+//! - `backup` backs up and restores ledgers, and `store` verifies external databases.
+//! - `console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect with.
+//! - `genesis` reads other nodes' genesis files, and `import` generates manifests from FISCO's node folders.
+//! - `bridge` operates token bridges, and `privacy` creates keys, ciphertexts and signatures for the privacy contracts.
+//!
+//! Shared utilities:
+//!
+//! - `terminal` formats output, and `manual` provides help examples, shell completion and man pages.
+//! - `metrics` parses a node's metrics, and `yaml_text` edits YAML while preserving its comments.
+//! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
 
 // The test fixtures are also compiled into the programs, so they refer to this crate by its name.
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use althing_types::text::is_unprintable;
 use clap::Args;
 
-/// Arguments of `logs`, in both programs.
+/// The arguments of the `logs` command, shared by `althing` and `kubectl althing`.
 #[derive(Debug, Args)]
 pub struct LogsArgs {
     /// The name of the Node
@@ -16,7 +16,8 @@ pub struct LogsArgs {
     pub tail: u32,
 }
 
-/// A peer chooses parts of some lines, which could contain terminal escape sequences.
+/// Replaces the unprintable characters in log text with spaces, but keeps line breaks. Parts of some lines come from
+/// peers, and could contain terminal escape sequences.
 pub fn printable_lines(text: &str) -> String {
     text.replace(|it: char| is_unprintable(it) && it != '\n', " ")
 }

@@ -1,4 +1,4 @@
-//! The metrics of a node, in the Prometheus text format.
+//! Parses a node's metrics from the Prometheus text format, and names the gauges that `status` and `doctor` share.
 
 use std::collections::BTreeMap;
 
@@ -6,39 +6,40 @@ use std::collections::BTreeMap;
 pub const HALTED: &str = "althing_group_halted";
 /// The gauge that is 1 for each group in which a sealer does not vote.
 pub(crate) const ABSTAINING: &str = "althing_abstaining";
-/// The blocks between a node's last and the highest that a peer announced.
+/// The gauge that counts the blocks by which a node lags behind the highest block that a peer has announced.
 pub(crate) const BEHIND: &str = "althing_blocks_behind";
-/// The height at which two blocks of a group are certified; 0 without a fork.
+/// The gauge that holds the height at which a group has two different certified blocks, or 0 if it has not forked.
 pub const FORK: &str = "althing_fork_height";
-/// Set while the node refuses `group.N.recovery`, or the recovery in a peer's next block.
+/// The gauge that is non-zero while a node refuses a recovery document, either in the file `group.N.recovery` or in a
+/// peer's next block.
 pub const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 
-/// One line of the Prometheus text format.
+/// One value of a metric, parsed from a line of the Prometheus text format.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample {
-    /// The metric.
+    /// The name of the metric.
     pub name: String,
-    /// Its labels by name.
+    /// The values of the sample's labels, by label name.
     pub labels: BTreeMap<String, String>,
-    /// The number.
+    /// The measured value.
     pub value: f64,
 }
 
 impl Sample {
-    /// A label's value, empty when it has none.
+    /// Returns the value of the label `name`, or an empty string if the sample has no such label.
     pub fn label(&self, name: &str) -> &str {
         self.labels.get(name).map_or("", String::as_str)
     }
 }
 
-/// The samples of a metric, with or without the suffix that counters get.
+/// Returns the samples of the metric `name`. For a counter, give the name without its `_total` suffix.
 pub fn named<'a>(samples: &'a [Sample], name: &'a str) -> impl Iterator<Item = &'a Sample> {
     samples
         .iter()
         .filter(move |sample| sample.name.strip_suffix("_total").unwrap_or(&sample.name) == name)
 }
 
-/// Parses a line; `None` for comments and malformed lines.
+/// Parses one line of the Prometheus text format. Returns `None` for comments and malformed lines.
 pub fn sample(line: &str) -> Option<Sample> {
     if line.starts_with('#') {
         return None;

@@ -1,19 +1,19 @@
-//! How a command ends: its exit code, and its error as one sentence.
+//! Turns the result of a command into an exit code and an error message.
 
 use std::process::ExitCode;
 
 use crate::terminal::output;
 
-/// As clap exits when the command line is wrong.
+/// The exit code for an invalid command line, which is the same one that clap uses.
 const USAGE_EXIT_CODE: u8 = 2;
 
-/// How a command ended.
+/// The outcome of a command, which determines the exit code of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExitStatus {
     Success,
-    /// Something is wrong, or was refused.
+    /// The command found a problem, or its request was refused. The exit code is 1.
     Failure,
-    /// The command line, or a line of the console, is no command.
+    /// The command line, or a line given to the console, is not a valid command. The exit code is 2.
     UsageError,
 }
 
@@ -23,7 +23,8 @@ impl From<bool> for ExitStatus {
     }
 }
 
-/// Runs a command to its end. Its error goes to standard error.
+/// Runs `command` to completion on a new Tokio runtime, and returns the exit code for the process. An error is printed
+/// to standard error.
 pub fn run_to_exit_code(command: impl Future<Output = anyhow::Result<ExitStatus>>) -> ExitCode {
     let runtime = match tokio::runtime::Runtime::new() {
         Ok(runtime) => runtime,
@@ -42,7 +43,8 @@ fn report(error: &anyhow::Error) -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// An error and its causes. A cause that its effect repeats already is left out.
+/// Formats an error and its causes, separated by colons. A cause is left out if the text before it already contains its
+/// message.
 pub fn describe_error(error: &anyhow::Error) -> String {
     error
         .chain()

@@ -8,19 +8,25 @@ use anyhow::Context;
 /// File extensions of manifests.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 
-/// The XDG base directory for state; none when neither it nor HOME is set.
+/// Returns the user's base directory for state: `$XDG_STATE_HOME`, or else `$HOME/.local/state`. Returns `None` if
+/// neither variable is set.
 pub fn state_home() -> Option<PathBuf> {
     let is_set = |name| {
         std::env::var_os(name)
             .filter(|value| !value.is_empty())
             .map(PathBuf::from)
     };
-    // The specification has relative paths ignored.
+    // The XDG Base Directory Specification requires relative paths to be ignored.
     let xdg = is_set("XDG_STATE_HOME").filter(|path| path.is_absolute());
     xdg.or_else(|| is_set("HOME").map(|home| home.join(".local/state")))
 }
 
-/// The files of manifests that a path stands for, in the order of their names.
+/// Returns `path` itself if it is a file, or else the YAML and JSON files directly in that directory, sorted by name
+/// and without any kustomization file.
+///
+/// # Errors
+///
+/// Fails if `path` does not exist or cannot be listed.
 pub fn manifest_files(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let failed = || format!("read {}", path.display());
     if !fs::metadata(path).with_context(failed)?.is_dir() {

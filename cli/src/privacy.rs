@@ -1,6 +1,8 @@
-//! `althing privacy`: keys, ciphertexts and signatures for the privacy contracts (docs/privacy.md). It asks no node.
+//! `althing privacy`: creates keys, ciphertexts and signatures for the privacy contracts (docs/privacy.md), without
+//! contacting a node.
 //!
-//! A secret is a file with one line: its kind and its hex digits. It is never printed, and no file is overwritten.
+//! Each secret is stored in a file with one line, which holds its kind and its bytes in hex. Secrets are never printed,
+//! and no file is overwritten.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -91,6 +93,11 @@ pub enum KeyKind {
     Group,
 }
 
+/// Runs a `privacy` subcommand and prints its result. Returns true on success.
+///
+/// # Errors
+///
+/// Fails if an argument or a key file is invalid, or if the file to create already exists.
 pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let (name, value) = result(command)?;
     match format {
@@ -100,7 +107,7 @@ pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     Ok(true)
 }
 
-/// Carries out a command. Returns its result, and the result's name in JSON.
+/// Executes a `privacy` subcommand. Returns the name of the result's field in JSON output, and the result itself.
 fn result(command: &Command) -> anyhow::Result<(&'static str, String)> {
     Ok(match command {
         Command::Keygen { kind, file } => {
@@ -116,7 +123,7 @@ fn result(command: &Command) -> anyhow::Result<(&'static str, String)> {
         Command::PublicKey { file } => ("publicKey", public_key(file)?),
         Command::Encrypt { public_key, number } => ("ciphertext", paillier::encrypt(public_key, number, seed()?)?),
         Command::Decrypt { key, ciphertext } => {
-            // cast prints a string in quotes.
+            // Foundry's `cast` prints a string in quotation marks, so accept those around the ciphertext.
             let number = paillier::decrypt(&read_as(key, PAILLIER_KEY)?, ciphertext.trim_matches('"'))?;
             ("number", number.to_string())
         }
@@ -159,7 +166,8 @@ fn write(file: &Path, kind: &str, secret: &[u8]) -> anyhow::Result<()> {
     key_file::create(file, &format!("{kind} {}\n", hex::encode(secret)))
 }
 
-/// The kind and the bytes of a secret. No error repeats the file's content.
+/// Reads a file with a secret key or credential, and returns the secret's kind and bytes. Error messages never include
+/// the file's content.
 fn read(file: &Path) -> anyhow::Result<(&'static str, Vec<u8>)> {
     let text = fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
     [PAILLIER_KEY, RING_KEY, GROUP_KEY, CREDENTIAL]

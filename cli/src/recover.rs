@@ -22,10 +22,11 @@ use crate::backend::{Access, Backend, RunningNode};
 use crate::status::{GroupState, MemberState, NamespaceIndex, NamespaceStatus};
 use crate::terminal::output::{self, Format};
 
-/// Bytes a file with a document may have: its text is at most so much longer than its bytes.
+/// The maximum size of a recovery document's file, in bytes. The text form is at most four times as long as the binary
+/// encoding.
 const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 
-/// The options of the command.
+/// The arguments of the `recover` command.
 #[derive(Debug, Args)]
 pub struct RecoverArgs {
     /// The Group that lost its quorum
@@ -61,7 +62,8 @@ pub struct RecoverArgs {
     force: bool,
 }
 
-/// An own node, the state that it reports, and the hash of its newest block.
+/// A local node that still has the group's ledger: its name, the governance state that it reports, and the hash of its
+/// newest block.
 type Survivor = (NodeName, ChainView, B256);
 
 /// Returns the running member of a group that has the most blocks, or `None` if there is none.
@@ -94,7 +96,8 @@ async fn newest_survivor(
         .min_by_key(|(_, state, _)| Reverse(state.now.height)))
 }
 
-/// The group as it is known here.
+/// What this namespace knows about the group to recover, including its genesis and the surviving node with the most
+/// blocks.
 struct RecoveryContext {
     index: NamespaceIndex,
     group: GroupName,
@@ -102,7 +105,13 @@ struct RecoveryContext {
     survivor: Survivor,
 }
 
-/// Creates, signs or checks a recovery, and prints it with the weight of the missing signatures.
+/// Creates, signs or checks a recovery document, and prints it with the committee weight that has yet to sign. Returns
+/// true on success, even if signatures are missing.
+///
+/// # Errors
+///
+/// Fails if no node reports the group's state, if the document is invalid or cannot be signed, or if a safety check
+/// fails and `--force` was not given.
 pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -> anyhow::Result<bool> {
     let context = RecoveryContext::fetch(backend, options).await?;
     if options.recorded {
@@ -153,7 +162,8 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     Ok(true)
 }
 
-/// The first block that the own nodes have of a group, if all of them lack older ones.
+/// Returns the oldest block of the recovered group for which a local node still has receipts. Returns `None` if some
+/// node has the full history, or if no node runs the group.
 fn first_block(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
     let running = status
         .hosts(document.group)
@@ -162,7 +172,11 @@ fn first_block(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
     firsts.min().filter(|first| *first > 1)
 }
 
-/// The tickets of the named own sealers that abstain. A node that is still being restored may have the newest block.
+/// Returns the incarnations of the local sealers that `document` names and that abstain because they may have lost
+/// their votes. Listing an incarnation in the document lets that sealer vote again.
+///
+/// Unless `is_forced`, fails if a node has not opened the group yet, because a node that is still being restored may
+/// have the newest block.
 fn own_tickets(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
     let mut tickets = Vec::new();
     for (node, member) in status.hosts(document.group) {
@@ -178,7 +192,8 @@ fn own_tickets(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -
     Ok(tickets)
 }
 
-/// Refuses a recovery of a healthy group, one that gives up saved blocks, and one whose sealers cannot make a block.
+/// Checks that a recovery is necessary and safe. Fails if the group is healthy, if former sealers could have forged the
+/// surviving ledger, if backups hold blocks that the recovery would abandon, or if too few of the new sealers can vote.
 async fn check_preconditions(
     backend: &dyn Backend,
     document: &Recovery,
@@ -253,7 +268,8 @@ impl RecoveryContext {
         })
     }
 
-    /// The newest document in the chain, from the first transaction of its block.
+    /// Fetches the newest recovery document that the group's chain has recorded. The document is in the first
+    /// transaction of its block.
     async fn recorded(&self, backend: &dyn Backend) -> anyhow::Result<Recovery> {
         let (node, view, _) = &self.survivor;
         let newest = view.governance.recoveries().last().with_context(|| {
@@ -274,7 +290,7 @@ impl RecoveryContext {
         rpc::parse_recovery(&answer).with_context(|| format!("read block {} of Node {node}", newest.height))
     }
 
-    /// A document about the newest block that survived here.
+    /// Creates an unsigned recovery document that continues the chain from the newest block of this namespace's nodes.
     fn create(&self, options: &RecoverArgs) -> anyhow::Result<Recovery> {
         let named: Vec<NodeId> = options
             .sealers
@@ -313,7 +329,8 @@ impl RecoveryContext {
         }
     }
 
-    /// Everything but the signatures' weight, against the newest block here.
+    /// Validates a recovery document against the newest block of this namespace's nodes. Whether enough committee
+    /// members have signed is not checked.
     fn check(&self, document: &Recovery) -> anyhow::Result<()> {
         let (node, view, block) = &self.survivor;
         let all_seats: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
@@ -351,7 +368,7 @@ impl RecoveryContext {
     }
 }
 
-/// A document and the committee weight that has signed it.
+/// The output of `recover`: a recovery document, and the committee weight that has signed it.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RecoveryReport {
@@ -360,13 +377,14 @@ struct RecoveryReport {
     height: u64,
     block: B256,
     sealers: Vec<NodeId>,
-    /// How many of them must agree on a block.
+    /// The number of the new sealers that must agree on a block.
     quorum: usize,
-    /// The weight of the seats that signed.
+    /// The total voting weight of the committee members that have signed the document.
     signed: u64,
-    /// The weight it takes.
+    /// The committee weight that must sign before the document is valid.
     needed: u64,
-    /// The text, as it goes into `spec.recovery` and into `group.N.recovery`.
+    /// The text of the recovery document, as it goes into a Group's `spec.recovery` and a node's `group.N.recovery`
+    /// file.
     document: String,
 }
 
@@ -410,8 +428,8 @@ impl RecoveryReport {
         )
     }
 
-    /// The text goes to standard output and the sentence beside it, so that a redirection makes the file; for scripts both are one
-    /// document.
+    /// Prints the recovery document to standard output and its summary to standard error, so that redirecting the
+    /// output yields a valid file. In JSON format, prints the whole report as one object instead.
     fn show(&self, format: Format) -> anyhow::Result<()> {
         match format {
             Format::Json => output::json(self),
@@ -424,7 +442,8 @@ impl RecoveryReport {
     }
 }
 
-/// One document with the signatures of all of them.
+/// Reads several copies of one recovery document, and returns the document with the signatures of all copies. Fails if
+/// the files hold different documents.
 fn merge(files: &[PathBuf], cryptography: Cryptography) -> anyhow::Result<Recovery> {
     let digest = |recovery: &Recovery| recovery::digest(recovery, cryptography);
     let mut merged: Option<Recovery> = None;

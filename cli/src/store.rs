@@ -1,4 +1,7 @@
-//! `althing store verify`. The node's program does the work, because only it has the ledger's code and the servers' drivers.
+//! `store verify`, which checks the ledgers in the nodes' external databases (stores).
+//!
+//! The command runs `althing-node` to do the work, because only that program contains the ledger code and the database
+//! drivers.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -54,7 +57,11 @@ pub(crate) fn nodes_with(
     Ok(nodes.into_iter().filter(is_wanted).map(|it| it.name).collect())
 }
 
-/// Verifies the stores one after the other, and returns whether all are intact.
+/// Verifies the external databases of the selected nodes in turn, and returns whether all are intact.
+///
+/// # Errors
+///
+/// Fails if no selected node has an external database, or if the node's program cannot be run.
 pub async fn verify(backend: &dyn Backend, args: &VerifyArgs, format: Format) -> anyhow::Result<bool> {
     let mut nodes = nodes_with(backend, |it| it.has_store)?;
     ensure!(
@@ -75,7 +82,8 @@ pub async fn verify(backend: &dyn Backend, args: &VerifyArgs, format: Format) ->
     run_on_nodes(backend, &nodes, arguments, "verifying the database of", format).await
 }
 
-/// Runs the node's program for one node after the other, prints its reports, and returns whether all runs succeeded.
+/// Runs `althing-node` with `arguments` for each node in turn, prints the reports, and returns whether all runs
+/// succeeded. `doing` precedes the node's name in the progress message.
 pub(crate) async fn run_on_nodes(
     backend: &dyn Backend,
     nodes: &[NodeName],
@@ -94,7 +102,8 @@ pub(crate) async fn run_on_nodes(
             Format::Table => report
                 .lines()
                 .try_for_each(|line| output::text(&format!("{node}: {line}\n")))?,
-            // A program that could not begin has told why on standard error.
+            // If the program failed before it wrote a report, the entry is null. It has printed the reason to standard
+            // error.
             Format::Json => drop(reports.insert(node.as_str(), serde_json::from_str::<Value>(&report).ok())),
         }
     }

@@ -1,6 +1,7 @@
-//! Edits YAML as text, so that comments and layout stay as they are. Pure.
+//! Edits YAML as text, so that comments and layout are preserved.
 //!
-//! All new text comes from the serialiser, and every edit is parsed again: no input is ever put into YAML as text.
+//! All new text comes from the serialiser, and the result of every edit is parsed again to verify it. Input is never
+//! inserted as raw text, so it cannot inject YAML.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,12 +10,14 @@ use anyhow::Context;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+/// Serialises `value` as YAML, with list items indented below their key.
 pub fn to_yaml(value: &impl Serialize) -> anyhow::Result<String> {
     let options = serde_yaml::ser_options! { compact_list_indent: false };
     serde_yaml::to_string_with_options(value, options).context("write YAML")
 }
 
-/// The documents of a file that are objects, each with its bytes.
+/// Splits a YAML file into documents, and returns the byte range and the parsed value of each. Documents that are
+/// invalid or are not mappings are skipped.
 pub fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
     let mut ranges = vec![];
     let mut start = 0;
@@ -36,7 +39,12 @@ pub fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
     ranges.into_iter().filter_map(parsed).collect()
 }
 
-/// The document with another value at `path`. One whose layout defeats the edit is written anew, below its first comment.
+/// Returns the YAML `document` with the field at `path` set to `value`, preserving comments and layout. If the layout
+/// cannot be edited in place, the document is serialised again and keeps only its leading comment.
+///
+/// # Errors
+///
+/// Fails if the document is not valid YAML, or if `path` leads through a value that is not a mapping.
 pub fn set(document: &str, path: &[&str], value: impl Serialize) -> anyhow::Result<String> {
     let before: Value = serde_yaml::from_str(document).context("read YAML")?;
     let mut wanted = before.clone();
@@ -57,7 +65,11 @@ pub fn set(document: &str, path: &[&str], value: impl Serialize) -> anyhow::Resu
     Ok(comment.collect::<String>() + &to_yaml(&wanted)?)
 }
 
-/// Follows the path as far as the document has it in block style, and replaces only that key. A list that grows keeps its lines.
+/// Tries to set the field at `path` by editing lines of `document`. `before` and `wanted` are the parsed document
+/// before and after the edit, and the caller must verify the result.
+///
+/// The path is followed as far as the document has it in block style, and only that key is replaced. If items are
+/// appended to a list, its existing lines are kept.
 fn splice(
     document: &str,
     path: &[&str],

@@ -1,4 +1,4 @@
-//! Backups of ledgers that fail.
+//! Warns about each ledger whose last backup attempt failed.
 
 use althing_types::text::printable;
 

@@ -1,4 +1,5 @@
-//! Bridges: the problems that the own agents report, agents that do not run, and contracts that differ from the manifest.
+//! Checks token bridges for problems reported by this namespace's agents, for agents that are not running, and for
+//! contracts that differ from the manifest.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +27,8 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     findings
 }
 
-/// Agents that say the same make one finding.
+/// Converts the problems that a bridge's agents report into findings. Identical reports from several agents become one
+/// finding.
 fn reported(location: &str, bridge: &BridgeState) -> Vec<Finding> {
     let mut agencies = BTreeMap::<_, Vec<&str>>::new();
     for signer in &bridge.signers {
@@ -59,7 +61,7 @@ fn undeployed(platform: Platform, location: &str, bridge: &BridgeState) -> Findi
 }
 
 fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
-    // An agent without a record was never started, and the last `up` has said why.
+    // An agent without a process record was never started. The last `up` recorded the reason in the Bridge's status.
     let why = (signer.unreachable.as_ref().map(Unreachable::message)).or(bridge.obstacle.as_deref());
     let mut why = why.unwrap_or("it was not started").to_owned();
     why.extend(signer.log.as_ref().map(|it| format!("; its log is {}", it.display())));
@@ -76,7 +78,8 @@ fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &Si
     .mended_by(UP)
 }
 
-/// A suspension is no fault, unless it leaves too few signers to agents that are meant to work.
+/// Reports a problem if suspending some, but not all, of this namespace's agents has left the bridge with fewer signers
+/// than a transfer needs.
 fn suspension(platform: Platform, location: &str, bridge: &BridgeState) -> Option<Finding> {
     let apply = platform.apply_command();
     let suspended = bridge.signers.iter().filter(|it| it.state == AgentHealth::Suspended);

@@ -1,4 +1,7 @@
-//! Nodes that encrypt their disk and cannot use their wrapping key.
+//! Reports nodes that encrypt their data at rest but cannot use their wrapping key.
+//!
+//! This is a problem if the node is waiting for its data key, and a warning if it already has that key and would fail
+//! only after a restart.
 
 use althing_types::text::printable;
 

@@ -9,22 +9,22 @@ use super::symptom::Symptom;
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{field, wrap};
 
-/// The command that mends most problems of this machine.
+/// The command that fixes most problems of nodes that run on this machine.
 pub const UP: &str = "althing up";
 
-/// One thing that is wrong.
+/// A problem or warning that `doctor` reports, with its location, cause and remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// A problem makes the command fail; a warning does not.
+    /// Whether the finding is a problem, which makes `doctor` fail, or only a warning.
     pub severity: Severity,
     #[serde(flatten)]
     pub symptom: Symptom,
-    /// The symptom in English.
+    /// The finding's headline: the symptom as English text.
     pub what: String,
-    /// The node, group, file or port.
+    /// The node, group, file or port that the finding concerns.
     #[serde(rename = "where")]
     pub location: String,
-    /// The cause.
+    /// An explanation of what causes the symptom.
     pub why: String,
     /// The suggested remedy.
     pub advice: String,
@@ -34,7 +34,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// A finding that makes the command fail.
+    /// Creates a finding with the severity of a problem, which makes `doctor` exit with a failure.
     pub fn problem(
         location: impl fmt::Display,
         symptom: Symptom,
@@ -55,7 +55,7 @@ impl Finding {
         }
     }
 
-    /// A finding that is only printed.
+    /// Creates a finding with the severity of a warning, which is printed but does not affect the exit code.
     pub fn warning(
         location: impl fmt::Display,
         symptom: Symptom,
@@ -68,14 +68,14 @@ impl Finding {
         }
     }
 
-    /// Adds a command of the advice.
+    /// Appends a shell command to those that the user can run to follow the finding's advice.
     #[must_use]
     pub fn mended_by(mut self, command: impl Into<String>) -> Self {
         self.commands.push(command.into());
         self
     }
 
-    /// For people, in lines of at most `width` characters.
+    /// Formats the finding for a terminal, wrapped at `width` characters.
     pub(super) fn text(&self, width: usize, paint: Painter) -> String {
         let (kind, style) = match self.severity {
             Severity::Problem => ("PROBLEM", Style::Bad),

@@ -9,7 +9,7 @@ use super::symptom::Symptom;
 use super::undeclared;
 use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform, Verdict};
 
-/// Finds problems that show only across several nodes.
+/// Checks the quorum, progress and membership of every group that has not forked.
 pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
     let of_group = |group| {
         let stopped = without_quorum(status, group).or_else(|| standstill(status, group));
@@ -21,7 +21,8 @@ pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec
     unforked.flat_map(of_group).collect()
 }
 
-/// Nodes that the manifests give a group whose chain does not list them.
+/// Warns about each node that the manifests assign to `group`, but that is not a member on the chain because it is
+/// still joining or was removed.
 fn outside<'a>(
     status: &'a NamespaceStatus,
     group: &'a GroupState,
@@ -48,7 +49,9 @@ fn outside<'a>(
     })
 }
 
-/// If no node answers for the group, each has a finding of its own.
+/// Reports a group in which fewer than a quorum of sealers can vote.
+///
+/// Returns `None` if no node reports on the group at all, because each of those nodes then has its own finding.
 fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let live = group.possible_voters;
     let needed = group.quorum;
@@ -68,7 +71,8 @@ fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
     })
 }
 
-/// A group that stands still for a cause that does not show here, such as sealers elsewhere that do not reach each other.
+/// Reports a group that is stalled for a reason that cannot be seen from this namespace, for example because other
+/// agencies' sealers cannot reach each other.
 fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let program = status.platform.program();
     group.stalled.then(|| {
@@ -84,7 +88,8 @@ fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     })
 }
 
-/// The step that brings back each sealer that is down.
+/// Returns advice on restoring a group's quorum: a line for each local sealer that cannot vote, and, as a last resort,
+/// the `recover` command.
 fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     // Before the first block no vote can be lost, and there is nothing to recover.
     let awaited = status.members(group.id).filter(|(node, member)| {
@@ -144,7 +149,8 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     steps
 }
 
-/// Other agencies' sealers that own nodes do not see live, in groups that still make blocks. An own one has a finding of its own.
+/// Reports other agencies' sealers that are down in groups that still produce blocks. Local sealers are left out,
+/// because each has its own finding.
 pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
     let running = status
         .groups
@@ -169,7 +175,8 @@ pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Fi
     })
 }
 
-/// Groups that are too small to spare a sealer. The web console shows these as verdicts instead.
+/// Warns about groups that have too few sealers to tolerate any failure. The web console shows this in the group's
+/// verdict instead.
 pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
     let small = status
         .groups
@@ -195,7 +202,7 @@ fn liveness(group: &GroupState) -> String {
     )
 }
 
-/// A node whose admission to a group is declared or voted on.
+/// A pending change that would admit a node to a group. It is either declared in a manifest or being voted on.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Admission {
     pub group: String,

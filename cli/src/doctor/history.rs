@@ -21,7 +21,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     findings
 }
 
-/// Returns the own sealers and observers that have opened the group's ledger.
+/// Returns this namespace's sealers and observers that have opened the group's ledger.
 fn running_members<'a>(
     status: &'a NamespaceStatus,
     group: &GroupState,
@@ -62,7 +62,7 @@ fn outdated_checkpoint(
     Some(Finding::warning(location, Symptom::CheckpointOutdated, why, advice))
 }
 
-/// Returns whether the manifests make an own node an archive node of this group.
+/// Returns whether `node` belongs to this namespace and the manifests make it an archive node of `member`'s group.
 fn is_declared_archive(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> bool {
     let Some(manifests) = status.manifests.as_ref().filter(|_| node.is_own) else {
         return false;

@@ -1,6 +1,6 @@
 //! Searches a node's log by the fields of its lines.
 
-/// Returns the last `count` lines of `log` that have all of these fields.
+/// Returns the last `count` lines of `log` that contain all of `fields`, which are pairs of name and value.
 pub(super) fn last_lines_with(log: &str, fields: &[(&str, &str)], count: usize) -> String {
     let found = log.lines().rev().filter(|line| has_fields(line, fields)).take(count);
     // A peer chooses parts of some lines, which could contain terminal escape sequences.
@@ -15,7 +15,8 @@ fn has_fields(line: &str, fields: &[(&str, &str)]) -> bool {
         .all(|(name, value)| field(line, name).as_deref() == Some(value))
 }
 
-/// The identifier in a field of a log line, which has the text or the JSON format.
+/// Returns the value of the field `name` in a log line, which may be in text or JSON format. It is meant for simple
+/// values such as identifiers.
 pub(super) fn field(line: &str, name: &str) -> Option<String> {
     if let Ok(record) = serde_json::from_str::<serde_json::Value>(line) {
         return record.get(name)?.as_str().map(str::to_owned);

@@ -84,14 +84,15 @@ async fn examine_node(
     })
 }
 
-/// Prints the findings, the problems first, or else the line `otherwise`; false when there is a problem.
+/// Prints the findings with the problems first, or the line `otherwise` if there are none. Returns false if any finding
+/// is a problem.
 pub(crate) fn show(mut findings: Vec<Finding>, otherwise: &str, format: Format) -> anyhow::Result<bool> {
     findings.sort_by_key(|finding| finding.severity);
     match format {
         Format::Json => output::json(&findings)?,
         Format::Table if findings.is_empty() => output::text(&format!("{otherwise}\n"))?,
         Format::Table => {
-            // In a pipe a sentence stays on one line, for grep.
+            // Piped output is not wrapped, so that `grep` can match whole sentences.
             let width = if stdout().is_terminal() { COLUMNS } else { usize::MAX };
             let texts = findings.iter().map(|it| it.text(width, Painter::for_stdout()));
             output::text(&texts.collect::<Vec<_>>().join("\n"))?;

@@ -1,4 +1,4 @@
-//! Which peers were refused, and why.
+//! Reports refused peer-to-peer connections and explains their causes, from a node's metrics and log.
 
 use super::finding::Finding;
 use super::log;
@@ -30,7 +30,7 @@ pub(super) fn refusals(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding
             advice,
         )
     });
-    // The log outlives the process; the counter does not.
+    // The log may contain refusals from before the last restart. The counter shows whether this process was refused.
     let was_refused =
         named(metrics, "althing_network_dials").any(|dials| dials.label("result") == "refused" && dials.value > 0.0);
     let there = Some(search(&[("event", "refused_by_peer")])).filter(|lines| was_refused && !lines.is_empty());
@@ -39,7 +39,7 @@ pub(super) fn refusals(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding
         .collect()
 }
 
-/// A reason of `althing_network_refused_total` in words.
+/// Returns the explanation and the advice for a `reason` label of the metric `althing_network_refused_total`.
 fn explain(reason: &str) -> (&'static str, &'static str) {
     match reason {
         "foreign_chain" => (

@@ -7,18 +7,21 @@ use crate::doctor::{Finding, Symptom};
 use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
 use crate::status::{DiskForecast, GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
-/// Ends an advice to give up a ledger: a node with backups would restore the same one.
+/// The text appended to any advice to discard a ledger. Unless its backups are moved aside too, the node would restore
+/// the same ledger from them.
 const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
-/// How far the median of all clocks in a group is ahead of the node's, milliseconds.
+/// The name of the gauge that shows how far the median clock of a group is ahead of the node's clock, in milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
-/// A node raises an alarm when its clock is further off (spec/ledger.md 2).
+/// The largest clock offset that is not reported, in milliseconds. The node raises an alarm above the same limit
+/// (spec/ledger.md 2).
 const CLOCK_SKEW_MAX_MS: f64 = 5_000.0;
-/// The time of a group's last block, seconds since 1970.
+/// The name of the gauge that holds the timestamp of a group's latest block, in seconds since the Unix epoch.
 const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
-/// Further than any leader may be ahead of the other sealers.
+/// How far a block's timestamp may be in the future before `doctor` warns, in seconds. This is more than a leader's
+/// clock is allowed to be ahead of the other sealers' clocks.
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 
-/// The input of the checks of one node.
+/// The status, metrics and log that `doctor` examines to check one node.
 pub(super) struct NodeEvidence<'a> {
     pub status: &'a NamespaceStatus,
     pub node: &'a NodeState,
@@ -71,7 +74,7 @@ fn reaches_no_quorum(node: &NodeState, group: &GroupState) -> bool {
         && reached.filter(|id| group.sealers.contains(id)).count() < group.quorum
 }
 
-/// The forks that a node holds evidence of.
+/// Reports each group in which the node's metrics show a fork, that is, two certified blocks at one height.
 fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
     let found = named(metrics, FORK).filter(|sample| sample.value > 0.0).map(|sample| {
         let group = sample.label("group");
@@ -87,7 +90,8 @@ fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
     found.collect()
 }
 
-/// A last block from the future: after a clock that ran fast was set right.
+/// Warns about each group whose latest block has a timestamp in the future. This happens after a clock that ran fast
+/// has been corrected.
 fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Finding> {
     let found = named(evidence.metrics, BLOCK_TIME).filter_map(|sample| {
         let ahead = sample.value - now.as_second() as f64;
@@ -106,7 +110,7 @@ fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Fi
 fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     let apply = evidence.status.platform.apply_command();
     let halted = named(evidence.metrics, HALTED).filter(|sample| sample.value > 0.0);
-    // The finding about its store says more.
+    // Skip groups whose external database has a fault, because the finding about the database is more specific.
     let has_fault = |group: &str| {
         let mut members = evidence.node.groups.iter();
         members.any(|it| it.group.to_string() == group && it.store.as_ref().is_some_and(store::is_fault))
@@ -139,7 +143,8 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     found.collect()
 }
 
-/// The last line of the node's log with an alarm of a group.
+/// Returns the last line of the node's log that raises `alarm` for `group`, or the text "see its log" if there is no
+/// such line.
 fn last_alarm(evidence: &NodeEvidence<'_>, alarm: &str, group: &str) -> String {
     let fields = [("alarm", alarm), ("group", group)];
     match log::last_lines_with(evidence.log, &fields, 1) {
@@ -148,7 +153,7 @@ fn last_alarm(evidence: &NodeEvidence<'_>, alarm: &str, group: &str) -> String {
     }
 }
 
-/// A recovery that changes nothing on this node.
+/// Reports each group in which the node refuses a recovery document.
 fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     let program = evidence.status.platform.program();
     let refused = named(evidence.metrics, RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);

@@ -1,4 +1,4 @@
-//! Stores: the database servers that hold the ledgers of nodes.
+//! Checks the external databases (stores) that hold the ledgers of nodes.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -39,7 +39,7 @@ pub(super) fn fenced(platform: Platform, node: &NodeState, group: impl Display) 
     }
 }
 
-/// Whether the store keeps its group from running until something is repaired.
+/// Returns whether the external database is in a state that keeps its group from running until something is repaired.
 pub(super) const fn is_fault(store: &StoreStatus) -> bool {
     matches!(
         store.state,
@@ -47,7 +47,8 @@ pub(super) const fn is_fault(store: &StoreStatus) -> bool {
     )
 }
 
-/// The findings about each store, and about servers that can stop a group.
+/// Returns the findings about each node's external database, and about database servers whose failure would stop a
+/// whole group.
 pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     let members = status
         .nodes
@@ -92,7 +93,8 @@ fn of_member(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -
     })
 }
 
-/// The servers with more sealers than the group can lose. In a group that tolerates no fault, one sealer has to be somewhere.
+/// Warns about each database server that is shared by more sealers than the group can afford to lose. A server with a
+/// single sealer is never reported, even if the group tolerates no fault.
 fn shared(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
     let mut servers: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (node, member) in status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer) {

@@ -1,10 +1,11 @@
-//! The kinds of findings, with the values that their headlines name. The web console translates by them.
+//! The kinds of findings that `doctor` reports, each with the values that appear in its headline. The web console
+//! selects a translation by the kind.
 
 use althing_bridge_types::Cause;
 use althing_operator::status::Reason;
 use serde::Serialize;
 
-/// The headline of a finding; it prints itself in English.
+/// The kind of a `doctor` finding. Its `Display` implementation gives the finding's headline in English.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(tag = "kind", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Symptom {
@@ -27,7 +28,8 @@ pub enum Symptom {
     // Peers
     #[error("has no connected peers")]
     NoPeers,
-    /// `reason` is a label of `althing_network_refused_total`.
+    /// The node has refused `count` peer connections since it started. `reason` is the label of that name in the metric
+    /// `althing_network_refused_total`.
     #[error("refused peers {count} times since its start ({reason})")]
     RefusedPeers { count: u64, reason: String },
     #[error("was refused by a peer")]
@@ -117,7 +119,7 @@ pub enum Symptom {
     #[error("it is declared as an archive node, but lacks old states")]
     ArchiveIncomplete,
 
-    // Stores
+    // External databases
     #[error("its database is unavailable")]
     StoreUnavailable,
     #[error("its database cannot be used")]
@@ -176,7 +178,8 @@ pub enum Symptom {
     OperatorRefuses,
     #[error("its peers, clock and disk were not examined")]
     Unexamined,
-    /// An object's condition, in the operator's words. Without a reason, no operator has seen the object's manifest yet.
+    /// An object has an unhealthy status condition, which the operator's `message` describes. `reason` is `None` if no
+    /// operator has reconciled the object's manifest yet.
     #[error("{message}")]
     Condition { reason: Option<Reason>, message: String },
 }

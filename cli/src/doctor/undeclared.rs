@@ -1,10 +1,11 @@
-//! Members of a group that the manifests do not name.
+//! Finds nodes whose membership of a group is not declared in the manifests.
 
 use super::finding::Finding;
 use super::symptom::Symptom;
 use crate::status::{ChainRole, GroupState, MemberHealth, NamespaceStatus};
 
-/// Nodes that run the group without a manifest, and nodes that its chain lists and that do not run it.
+/// Reports nodes that run `group` although no manifest says so, and nodes that are members on its chain but do not run
+/// it.
 pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
     let program = status.platform.program();
     let apply = status.platform.apply_command();

@@ -1,4 +1,7 @@
-//! The invited agency's side: `join` and `accept`. Pure.
+//! The logic of `join` and `accept`, the two commands that an invited agency runs. This module performs no I/O.
+//!
+//! `join` turns an invitation into the agency's manifests and an application. `accept` checks the registrar's welcome
+//! and adds the certificate from it to those manifests.
 
 use althing_crds::v1alpha1::{ExternalAgency, ExternalNode, SignedGenesis};
 use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check};
@@ -19,7 +22,8 @@ use crate::bundle::export::document;
 const CONSORTIUM: &str =
     "The chain. Its key is with the registrar, whose phrase covers the certificates that you trust here.";
 
-/// The folder with the agency's own manifests and the members' facts. Own manifests that are there stay as they are.
+/// Checks an invitation, and returns the manifest folder extended by the invited agency's manifests and the existing
+/// members' public facts. If the folder already has the agency's manifests, they are left unchanged.
 pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground: Ground) -> anyhow::Result<Folder> {
     let to = &invitation.to;
     let terms = &invitation.terms;
@@ -80,7 +84,7 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
             &nodes.iter().map(|it| json!(it)).collect::<Vec<_>>(),
         );
     }
-    // The keys are new, so the chain has counted no change of them.
+    // The keys are new, so each entry is the first change of its subject on the chain.
     let members = nodes
         .iter()
         .map(|node| json!({"node": node, "role": "Sealer", "change": 1}));
@@ -97,7 +101,8 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
     folder.merge(group, &["spec", "agreed", "committee"], "agency", &[seat])
 }
 
-/// The nodes of the smallest member. `admit` and `approve` refuse more sealers than their agency has nodes.
+/// Returns how many nodes the invited agency can bring without `--allow-more`: the node count of the smallest member,
+/// and at least 1. `admit` and `approve` refuse more sealers than the agency that runs them has nodes.
 pub(super) fn nodes_allowed(invitation: &Invitation) -> usize {
     let objects = &invitation.objects;
     let counts = objects.iter().filter(|it| it["kind"] == "Agency").map(|agency| {
@@ -158,7 +163,8 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
     Ok(())
 }
 
-/// The first field below `path` in which two values differ, and what each has there.
+/// Finds the first field in which two JSON values differ. Returns its dotted path, prefixed with `path`, and its value
+/// on each side, or `None` if no field differs.
 fn difference<'a>(path: &str, one: &'a Value, other: &'a Value) -> Option<(String, &'a Value, &'a Value)> {
     let (Some(left), Some(right)) = (one.as_object(), other.as_object()) else {
         return (one != other).then(|| (path.to_owned(), one, other));
@@ -167,7 +173,8 @@ fn difference<'a>(path: &str, one: &'a Value, other: &'a Value) -> Option<(Strin
     keys.find_map(|key| difference(&format!("{path}.{key}"), &one[key.as_str()], &other[key.as_str()]))
 }
 
-/// The phrases that the members must read out.
+/// Computes the verification phrase of each existing member, which the invited agency expects to hear by telephone. The
+/// phrase of `registrar` also covers the chain certificates.
 pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow::Result<Vec<(AgencyName, Phrase)>> {
     let roots = view.consortium()?.1.spec.trust.as_ref();
     let roots = roots.map(|it| it.certificates.as_slice()).unwrap_or_default();
@@ -184,7 +191,8 @@ pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow:
     Ok(all)
 }
 
-/// Refuses a phrase that no member has, and returns the members whose phrases were not given.
+/// Compares the verification phrases that the user has `given` with those of the existing members. Returns the members
+/// that remain unverified, each with its expected phrase, and fails if a given phrase matches no member.
 pub(super) fn check_phrases(
     view: &View,
     registrar: &AgencyName,
@@ -200,7 +208,8 @@ pub(super) fn check_phrases(
     Ok(members)
 }
 
-/// Fails until the operator has made the keys, and signed the facts and the genesis.
+/// Builds the application that answers `invitation`. Fails until the operator has generated the agency's keys and
+/// signed its public facts and the genesis, so the caller retries.
 pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Result<Application> {
     let (name, agency) = view.own_agency()?;
     let group = &invitation.terms.group;
@@ -275,7 +284,8 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
     })
 }
 
-/// The folder with the agency's certificate and the registrar's signed genesis hash.
+/// Checks the registrar's welcome, and returns the manifest folder extended by the agency's new certificate and the
+/// registrar's signed genesis hash.
 pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyhow::Result<Folder> {
     let from = &welcome.from;
     let to = &welcome.to;
@@ -295,7 +305,8 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         "the welcome answers another application than yours: its certificate is over another key"
     );
     let mut folder = view.folder.clone();
-    // Repeated. The certificate and the facts may have been renewed since, and must not go back.
+    // The command is being repeated. The certificate and the facts may have been renewed since, and must not be rolled
+    // back.
     if agency.spec.certificate.is_some() {
         return Ok(folder);
     }
@@ -308,7 +319,8 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
     );
     let facts = view.checked_facts(&welcome.objects)?;
     for name in facts.agencies.keys() {
-        // With the status, the checks above have compared its key with the one that the phrase covers.
+        // Only for an agency whose status has a certificate have the checks above compared its key with the one that
+        // the phrase covers.
         let known = view
             .known
             .agencies

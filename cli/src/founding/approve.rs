@@ -1,4 +1,7 @@
-//! A seat's part when an agency joins a running group: its signed request becomes entries of `spec.agreed`. Pure.
+//! The logic of `approve`, which each committee member runs when a new agency joins a running group.
+//!
+//! The new agency's signed request is checked and copied into the Group's `spec.agreed`, which declares the votes for
+//! it. This module performs no I/O.
 
 use althing_crds::v1alpha1::{Agency, AgreedMember, MemberRole, RequestedSeat};
 use althing_operator::manifest::NamespaceManifests;
@@ -10,7 +13,7 @@ use super::folder::Folder;
 use super::phrase::Phrase;
 use super::view::View;
 
-/// An agency's request to one group.
+/// The node roles and the committee seat that a new agency requests in one group.
 #[derive(Clone)]
 pub(super) struct Requests {
     pub(super) group: String,
@@ -18,14 +21,16 @@ pub(super) struct Requests {
     pub(super) seat: Option<RequestedSeat>,
 }
 
-/// A request, and the bundle that brought it unless the manifests have it.
+/// A new agency and its requests to join groups. `bundle` is the relayed bundle that they came from, or `None` if they
+/// were found in the manifests.
 pub(super) struct Asked {
     agency: Agency,
     bundle: Option<NamespaceManifests>,
     requests: Vec<Requests>,
 }
 
-/// Fails until the agency's request is here.
+/// Finds the signed requests of the agency named in `args`, in the bundle that peers have relayed or else in the
+/// manifests. Fails until a request has arrived, so the caller retries.
 pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
     let name = &args.agency;
     let of = |agency: &Agency, bundle: Option<&NamespaceManifests>| {
@@ -38,7 +43,8 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
         let groups = groups.filter(|(group, _)| args.group.as_ref().is_none_or(|it| it == *group));
         let requests = groups.filter_map(|(group, object)| {
             let found = signed.iter().find(|it| it.group == group.as_str());
-            // The other seats were enough, and a request that has passed is no longer made. The agency is still to be known here.
+            // If the votes of the other committee members were enough, the request has passed and is no longer
+            // published. The agency must still be added to this namespace's manifests.
             let mut members = object
                 .status
                 .iter()
@@ -72,7 +78,8 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
     )
 }
 
-/// The folder with the request declared, and the request.
+/// Checks a new agency's verification phrase and its request. Returns the manifest folder with the request added to the
+/// Group's `spec.agreed`, and the request itself.
 pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Requests)> {
     let name = &args.agency;
     match &args.phrase {
@@ -143,7 +150,8 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
     Ok((folder, requests.clone()))
 }
 
-/// Fails until the operator has accepted the agency and the nodes that it asks for.
+/// Checks that the edited Group has been applied, and that the new Agency and the Nodes in its request are `Ready`. The
+/// error says what is still pending.
 pub(super) fn check_accepted(view: &View, args: &ApproveArgs, requests: &Requests) -> anyhow::Result<()> {
     let applied = view
         .applied

@@ -1,4 +1,6 @@
-//! The command lines. `P` holds the options that only one of the two programs has.
+//! The command-line arguments of `init`, `invite`, `join`, `admit`, `accept` and `approve`.
+//!
+//! The type parameter `P` holds the options that differ between `althing` and `kubectl althing`.
 
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -59,6 +61,7 @@ pub enum Command<P: Args> {
 }
 
 impl<P: Args> Command<P> {
+    /// Returns the options that all founding commands share.
     pub const fn common(&self) -> &Common<P> {
         match self {
             Self::Init { common, .. }
@@ -121,6 +124,7 @@ pub(super) struct NodeArgs {
     pub(super) storage: Option<String>,
 }
 
+/// The value of `--nodes`: either the number of nodes to create, or their names.
 #[derive(Clone, Debug)]
 pub(super) enum Nodes {
     Count(u8),

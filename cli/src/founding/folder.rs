@@ -1,4 +1,7 @@
-//! An agency's folder for Git, as a value. An object is edited in whichever file has it, and only in the field that changes.
+//! An in-memory copy of the folder of manifests that an agency keeps in Git.
+//!
+//! An object is edited in whichever file contains it, and only in the field that changes, so the user's comments and
+//! layout are preserved.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,18 +16,21 @@ use serde_json::{Value, json};
 use crate::bundle::export::document;
 use crate::yaml_text::{self, documents, to_yaml};
 
-/// A Group that waits for its second founder. Tools that apply the folder pass over this ending, as over the next.
+/// The file extension of a draft Group, which waits for its second founding agency. Tools that apply the folder ignore
+/// files with this extension.
 pub(super) const DRAFT: &str = "draft";
-/// The registrar's copy of an invitation.
+/// The file extension of the registrar's copy of an invitation. Tools that apply the folder ignore files with this
+/// extension.
 pub(super) const INVITED: &str = "invited";
 const MANIFESTS: [&str; 3] = ["yaml", "yml", "json"];
-/// In the order in which they are applied.
+/// The kinds of manifests that the founding commands handle, in the order in which they are applied.
 const KINDS: [&str; 4] = ["Consortium", "Agency", "Node", "Group"];
 
+/// An in-memory copy of an agency's folder of manifests. Edits reach the disk only through `save`.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Folder {
     pub(super) namespace: Namespace,
-    /// Texts by file name.
+    /// The content of each file, by file name.
     pub(super) files: BTreeMap<String, String>,
 }
 
@@ -36,7 +42,8 @@ pub(super) fn name_of(object: &Value) -> &str {
     object["metadata"]["name"].as_str().unwrap_or_default()
 }
 
-/// Checks manifests by the schemas, and types them.
+/// Validates `objects` against the CRD schemas, and converts them to typed manifests. `source` names their origin in
+/// error messages.
 pub(super) fn parse(objects: &[Value], source: &str, namespace: &Namespace) -> anyhow::Result<NamespaceManifests> {
     let file = |object: &Value| SourceFile {
         name: source.to_owned(),
@@ -51,7 +58,8 @@ pub(super) fn parse(objects: &[Value], source: &str, namespace: &Namespace) -> a
 }
 
 impl Folder {
-    /// Empty if there is no such directory.
+    /// Reads the manifests, drafts, invitation copies and text files in the directory `path`. Returns an empty folder
+    /// if the directory does not exist.
     pub(super) fn load(path: &Path, namespace: Namespace) -> anyhow::Result<Self> {
         let mut files = BTreeMap::new();
         let entries = path.exists().then(|| fs::read_dir(path)).transpose();
@@ -68,7 +76,8 @@ impl Folder {
                 let is_small = fs::metadata(&file).with_context(failed)?.len() <= FILE_BYTES_MAX as u64;
                 ensure!(is_small, "{} has more than {FILE_BYTES_MAX} bytes", file.display());
                 let text = fs::read_to_string(&file).with_context(failed)?;
-                // An object in a file that cannot be read would be written a second time.
+                // Refuse invalid YAML. The objects in such a file would seem to be missing, and would be added a second
+                // time.
                 if is_manifest {
                     serde_yaml::from_multiple::<Value>(&text).with_context(failed)?;
                 }
@@ -78,7 +87,10 @@ impl Folder {
         Ok(Self { namespace, files })
     }
 
-    /// Writes the difference from `before`, and returns the files that are new or changed. A full disk fails before any is replaced.
+    /// Writes the files that differ from `before` to the directory `path`, and deletes those that were removed. Returns
+    /// the paths of the new and changed files.
+    ///
+    /// All content goes to temporary files first, so a full disk causes an error before any file is replaced.
     pub(super) fn save(&self, before: &Self, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
         let failed = || format!("write into {}", path.display());
         let changed = self
@@ -101,7 +113,7 @@ impl Folder {
         Ok(written.into_iter().map(|(_, file)| file).collect())
     }
 
-    /// The files with this ending: the name before it, and the text.
+    /// Returns the stem and the content of each file whose extension is `wanted`.
     pub(super) fn with_ending<'a>(&'a self, wanted: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.files.iter().filter_map(move |(file, text)| {
             let (name, ending) = file.rsplit_once('.')?;
@@ -120,7 +132,8 @@ impl Folder {
         })
     }
 
-    /// The manifests of the four kinds in this namespace.
+    /// Returns the folder's Consortiums, Agencies, Nodes and Groups, in that order. Objects of other namespaces are
+    /// left out.
     pub(super) fn objects(&self) -> Vec<Value> {
         let mut all: Vec<_> = self.located().map(|(_, _, it)| it).collect();
         all.sort_by_key(|it| KINDS.iter().position(|kind| it["kind"] == *kind));
@@ -145,12 +158,12 @@ impl Folder {
         Ok(self.find(kind, name)?.2)
     }
 
-    /// The name of the file that has an object.
+    /// Returns the name of the file that contains the given object, or an error if no file does.
     pub(super) fn file_of(&self, kind: &str, name: &str) -> anyhow::Result<String> {
         Ok(self.find(kind, name)?.0)
     }
 
-    /// Appends an object to a file, below a comment.
+    /// Appends a new manifest to `file`, with `comment` as a YAML comment above it. The file is created if necessary.
     pub(super) fn add(
         &mut self,
         file: &str,
@@ -177,7 +190,8 @@ impl Folder {
         Ok(())
     }
 
-    /// Puts items into the list at `path`. Each takes the place of one with the same `key`, or is appended.
+    /// Merges `items` into the list at `path` in a manifest, which `object` identifies by kind and name. An item
+    /// replaces the entry that equals it or has the same value in the field `key`, and is otherwise appended.
     pub(super) fn merge(
         &mut self,
         object: (&str, &str),
@@ -201,7 +215,8 @@ impl Folder {
         self.set(object, path, json!(list))
     }
 
-    /// Writes the Agencies and Nodes of others, whose checks have passed. Only their signed facts are taken.
+    /// Adds or updates the external Agencies and Nodes of `bundle`, copying only their signed public facts. The caller
+    /// must have verified the bundle.
     pub(super) fn take(&mut self, bundle: &NamespaceManifests) -> anyhow::Result<()> {
         let agencies = bundle.agencies.iter().map(|(name, it)| {
             let spec = json!({"consortium": it.spec.consortium, "external": it.spec.external});

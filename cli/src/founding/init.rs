@@ -1,4 +1,5 @@
-//! The manifests of a new consortium, and those of an agency's own nodes. Pure.
+//! Generates the manifests of a new consortium for `init`, and those of an agency and its nodes for `init` and `join`.
+//! This module performs no I/O.
 
 use althing_operator::name::{AgencyName, NodeName};
 use anyhow::{Context, ensure};
@@ -10,7 +11,7 @@ use super::view::View;
 use crate::status::Platform;
 
 pub(super) const FIRST_GROUP: &str = "group-1";
-/// With fewer sealers, one failure stops a group.
+/// The number of sealers that the default node counts aim for. With fewer, a single failure stops a group.
 const SEALERS_WANTED: usize = 4;
 const DAY_SECONDS: i64 = 86_400;
 
@@ -23,10 +24,13 @@ const NODE: &str =
 pub(super) const GROUP: &str = "A ledger. spec.genesis is the same for all members and never changes.\n\
     spec.agreed lists the changes that you vote for (docs/operations/changes.md).";
 
-/// The place in which nodes will run, and the peers' port of its first node.
+/// The platform on which new nodes will run, and the default peer-to-peer port of the first node.
 pub(super) type Ground = (Platform, u16);
 
-/// A folder that has the consortium already stays as it is. `chain_id` is used unless the arguments have one.
+/// Returns the manifest folder extended by a new Consortium, its Agencies and Nodes, and its first Group. `chain_id` is
+/// used unless `args` specifies one.
+///
+/// A folder that already has the consortium is returned unchanged, provided that it matches `args`.
 pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) -> anyhow::Result<Folder> {
     let mut folder = view.folder.clone();
     if !view.known.consortiums.is_empty() {
@@ -73,7 +77,7 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
         let own = (args.consortium.as_str(), agency);
         sealers.extend(add_agency(&mut folder, own, &args.nodes, count, ground, sealers.len())?);
     }
-    // The start of the day: a genesis must not lie in the future of another founder's clock.
+    // Use the start of the day, because the genesis timestamp must not be in the future by another founder's clock.
     let day = jiff::Timestamp::from_second((view.now.as_second() - 3600) / DAY_SECONDS * DAY_SECONDS)?;
     let seats: Vec<_> = args.agencies.iter().map(seat).collect();
     let spec = json!({
@@ -86,7 +90,8 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
     Ok(folder)
 }
 
-/// A repeated command keeps the folder's Nodes, so an option that asks for others would be lost.
+/// Checks that `--nodes`, `--advertise` and `--storage` match the Nodes that are already in the folder. A repeated
+/// command keeps those Nodes, so different options would otherwise be silently ignored.
 pub(super) fn check_node_options(
     folder: &Folder,
     agencies: &[AgencyName],
@@ -136,12 +141,14 @@ pub(super) fn seat(agency: &AgencyName) -> Value {
     json!({"agency": agency, "weight": 1})
 }
 
-/// The default number of a joiner's nodes.
+/// Returns the default number of nodes for an agency that joins a group with `sealers` sealers: one if that brings the
+/// group to at least four, and otherwise two.
 pub(super) const fn nodes_beside(sealers: usize) -> u8 {
     if sealers + 1 < SEALERS_WANTED { 2 } else { 1 }
 }
 
-/// Adds an own Agency and its Nodes, and returns their names. `placed` nodes of this namespace come before them.
+/// Adds the manifests of a local Agency and its Nodes to `folder`, and returns the names of the Nodes. `placed` is the
+/// number of nodes already added to the namespace, which offsets the ports of the new ones.
 pub(super) fn add_agency(
     folder: &mut Folder,
     (consortium, agency): (&str, &AgencyName),
@@ -156,7 +163,8 @@ pub(super) fn add_agency(
         ("Agency", agency.as_str()),
         json!({"consortium": consortium}),
     )?;
-    // A node has one name in all namespaces. With the agency's in it, two that join at once cannot choose the same.
+    // A node has the same name in all namespaces. The agency's name as a prefix keeps two agencies that join at the
+    // same time from choosing the same names.
     let numbered = |count: u8| (0..count).map(|it| NodeName::new(format!("{agency}-{it}"))).collect();
     let names: Result<Vec<_>, _> = match &args.nodes {
         Some(Nodes::Named(names)) => Ok(names.clone()),
@@ -176,7 +184,8 @@ pub(super) fn add_agency(
     Ok(names)
 }
 
-/// On a cluster each node has a load balancer of its own; on a machine, the next port.
+/// Builds a Node's `spec.p2p` from the value of `--advertise`. On a cluster each node gets its own load balancer. On a
+/// machine, `index` is added to the port.
 fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): Ground) -> anyhow::Result<Value> {
     let (host, port) = match advertise.rsplit_once(':').filter(|_| !advertise.ends_with(']')) {
         Some((host, port)) => {

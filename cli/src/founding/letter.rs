@@ -1,7 +1,8 @@
-//! The three files that two agencies send each other. Pure.
+//! The three files that the registrar and an invited agency exchange: the invitation, the application and the welcome.
+//! This module performs no I/O.
 //!
-//! The checksum only finds damage and careless edits. Forgeries fail on the phrases, on the attestations of the objects, and on the
-//! registrar's own copy of the invitation.
+//! Each file has a checksum, which detects only damage and accidental edits. Forgeries are detected by the verification
+//! phrases, by the signatures on the objects, and by the registrar's own copy of the invitation.
 
 use alloy_primitives::{B256, keccak256};
 use althing_crds::v1alpha1::{Cryptography, Revocations, Trust};
@@ -17,6 +18,7 @@ use crate::yaml_text::to_yaml;
 
 const CHECKSUM: &str = "checksum";
 
+/// One of the three files that the registrar and an invited agency send each other.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind")]
 pub enum Letter {
@@ -25,6 +27,7 @@ pub enum Letter {
     Welcome(Welcome),
 }
 
+/// The file with which the registrar invites another agency to a group. `invite` writes it and `join` reads it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Invitation {
@@ -32,11 +35,14 @@ pub struct Invitation {
     pub to: AgencyName,
     pub expires: Timestamp,
     pub terms: Terms,
-    /// The Agencies and Nodes of the members.
+    /// The public Agency and Node manifests of the consortium's existing members.
     pub objects: Vec<Value>,
 }
 
-/// Not a whole Consortium, whose template would let the registrar choose metadata in another company's cluster.
+/// The settings of the consortium and the group that an invitation offers.
+///
+/// This is deliberately not a whole Consortium manifest, whose template would let the registrar choose metadata in
+/// another company's cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Terms {
@@ -47,29 +53,36 @@ pub struct Terms {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
     pub group: GroupName,
-    /// The Group's spec: with the hash of its genesis, or a draft that lacks the invited agency.
+    /// The Group's spec. For an existing group it includes the genesis hash. For a new group it is a draft, to which
+    /// the invited agency has yet to be added.
     pub spec: Value,
 }
 
 impl Terms {
-    /// Whether the invited agency goes into the genesis.
+    /// Returns whether the invited agency becomes a founder, named in the group's genesis, instead of joining an
+    /// existing group by vote.
     pub fn is_founding(&self) -> bool {
         self.spec["genesis"]["hash"].is_null()
     }
 }
 
+/// The file with which an invited agency answers its invitation and requests a certificate. `join` writes it and
+/// `admit` reads it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Application {
     pub from: AgencyName,
-    /// [`Invitation::id`]. Unsigned, and only for a clear error: the phrase of the application covers it.
+    /// The [`Invitation::id`] of the invitation that is being answered. This field is unsigned and serves only to give
+    /// a clear error message. The application's verification phrase is what authenticates the id.
     pub invitation: B256,
-    /// A founder's nodes in the genesis.
+    /// The applicant's nodes that are sealers in the genesis. The list is empty unless the applicant is a founder of
+    /// the group.
     pub sealers: Vec<NodeName>,
-    /// Its Agency and Nodes, signed by the key of its request.
+    /// The applicant's public Agency and Node manifests, signed with the key of its certificate signing request.
     pub objects: Vec<Value>,
 }
 
+/// The file with which the registrar sends an admitted agency its certificate. `admit` writes it and `accept` reads it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Welcome {
@@ -82,10 +95,12 @@ pub struct Welcome {
 }
 
 impl Invitation {
+    /// Returns the Keccak-256 hash of the invitation's content, which identifies it.
     pub fn id(&self) -> B256 {
         digest(&json!(self))
     }
 
+    /// Returns an error if the invitation has expired at the time `now`.
     pub fn check_date(&self, now: Timestamp) -> anyhow::Result<()> {
         ensure!(
             now <= self.expires,
@@ -103,7 +118,8 @@ fn digest(value: &Value) -> B256 {
 }
 
 impl Letter {
-    /// Its name, its recipient and the command that takes it.
+    /// Returns three texts for messages about this file: its kind (such as "an invitation"), its recipient, and the
+    /// command that reads it.
     pub fn route(&self) -> (&'static str, &str, &'static str) {
         match self {
             Self::Invitation(it) => ("an invitation", it.to.as_str(), "join"),
@@ -112,12 +128,18 @@ impl Letter {
         }
     }
 
-    /// The error of a command that takes another kind.
+    /// Returns the error for a user who passed this file to a command that expects another kind. The message names the
+    /// right command.
     pub fn misplaced(&self) -> anyhow::Error {
         let (kind, reader, command) = self.route();
         anyhow!("this file is {kind}, which {reader} gives to `{command}`; the order is invite, join, admit, accept")
     }
 
+    /// Serialises the file as YAML, with a checksum and an explanatory comment.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text would contain a private key.
     pub fn to_text(&self) -> anyhow::Result<String> {
         let mut value = serde_json::to_value(self)?;
         value[CHECKSUM] = json!(digest(&value));
@@ -130,6 +152,11 @@ impl Letter {
         Ok(text)
     }
 
+    /// Parses an invitation, an application or a welcome. Signatures are not verified here.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text is too large or malformed, contains a private key, or does not match its checksum.
     pub fn read(text: &str) -> anyhow::Result<Self> {
         ensure!(
             text.len() <= FILE_BYTES_MAX,

@@ -1,4 +1,8 @@
-//! Founds a consortium and adds agencies to it, with three files and one call (ADR 0089).
+//! The commands that found a consortium and add agencies to it (ADR 0089).
+//!
+//! The registrar, which holds the chain key, and an invited agency exchange three files over any channel. They
+//! authenticate the files in one telephone call, by reading out verification phrases. If the group is already running,
+//! the members of its committee then vote the agency in with `approve`.
 //!
 //! ```text
 //! registrar   init ─▶ invite ─┐                 ┌─▶ admit ─┐              each seat, for a later member
@@ -6,8 +10,9 @@
 //! applicant                   └─▶ join ─────────┘          └─▶ accept ─▶ approve
 //! ```
 //!
-//! Every command is `View ─▶ checks ─▶ Folder`, which is pure, and then `run`: write the folder, apply it, wait for the operator's
-//! signatures, write the file for the other side. No private key is read but by the vote of `approve`.
+//! Each command checks a `View` of the namespace and computes an edited `Folder` of manifests, without I/O. The module
+//! `run` then writes the folder, applies it, waits for the operator's signatures, and writes the file for the other
+//! agency. The only private key that these commands read is the one with which `approve` signs its votes.
 
 mod applicant;
 mod approve;

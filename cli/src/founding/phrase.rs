@@ -1,4 +1,5 @@
-//! The thirty digits that an agency reads out by telephone. Pure.
+//! Verification phrases: thirty-digit fingerprints that agencies read to each other by telephone, to authenticate the
+//! files that they have exchanged.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,10 +12,12 @@ use anyhow::Context;
 use crate::bundle::inspect::phrase;
 
 const DIGITS: usize = 30;
-/// In an applicant's folder: the phrase for the registrar.
+/// The name of the file, in an invited agency's manifest folder, that holds the verification phrase to read out to the
+/// registrar.
 pub const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
 
-/// Six groups of five digits.
+/// A verification phrase: a fingerprint of an agency's identity, written as six groups of five digits so that it can be
+/// compared by telephone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Phrase(String);
 
@@ -43,8 +46,13 @@ impl fmt::Display for Phrase {
 }
 
 impl Phrase {
-    /// Over an agency's name, key and account, as `bundle inspect` shows it. The registrar's also covers the chain certificates, which
-    /// are given only for it.
+    /// Computes the verification phrase over an agency's name, public key and governance account, as `bundle inspect`
+    /// shows it. `roots` holds the chain certificates if the agency is the registrar, whose phrase also covers them,
+    /// and is otherwise empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the agency has no key yet, or if a certificate or signing request is invalid.
     pub fn of(name: &str, agency: &Agency, roots: &[String]) -> anyhow::Result<Self> {
         let (certificate, request, account) = match (&agency.spec.external, &agency.status) {
             (Some(it), _) => (&it.certificate, &it.certificate_signing_request, &it.governance_account),
@@ -61,7 +69,7 @@ impl Phrase {
         };
         let key = key.with_context(|| format!("Agency/{name} has no key yet"))?;
         let mut words = vec![];
-        // Every block: one text may hold several certificates.
+        // One PEM text may hold several certificates, and the phrase must cover them all.
         for pem in roots {
             words.extend(inspect::all(pem)?.into_iter().map(|it| it.fingerprint));
         }
@@ -70,7 +78,8 @@ impl Phrase {
         Ok(Self(phrase(&words.join(" "), Some(key), account.as_deref())))
     }
 
-    /// The phrase of an application: over the applicant's own, and the invitation as it saw it. Nothing else authenticates that.
+    /// Derives an application's verification phrase from the applicant's phrase (`self`) and the id of the invitation
+    /// that it received. Nothing else proves to the registrar that the invitation arrived unaltered.
     pub fn answering(&self, invitation: B256) -> Self {
         Self(phrase(&format!("{self} answers {invitation}"), None, None))
     }

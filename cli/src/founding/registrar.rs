@@ -1,4 +1,8 @@
-//! The registrar's side: `invite` and `admit`. Pure.
+//! The logic of `invite` and `admit`, the two commands that the registrar (the holder of the chain key) runs. This
+//! module performs no I/O.
+//!
+//! `invite` builds an invitation. `admit` verifies the application that answers it, adds the new agency to the
+//! manifests, and builds the welcome with that agency's certificate.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +37,7 @@ fn registrar(view: &View) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
     Ok((name, consortium))
 }
 
-/// The registrar's phrase, which also covers the chain certificates.
+/// Computes the registrar's verification phrase, which covers the chain certificates as well as its own identity.
 pub(super) fn phrase(view: &View) -> anyhow::Result<Phrase> {
     let (name, agency) = view.own_agency()?;
     Phrase::of(name.as_str(), agency, &trust(view)?.certificates)
@@ -50,7 +54,7 @@ fn trust(view: &View) -> anyhow::Result<Trust> {
     })
 }
 
-/// The registrar's copies of its invitations.
+/// Returns the copies of sent invitations that the registrar keeps in its manifest folder. Damaged copies are skipped.
 fn invitations(view: &View) -> impl Iterator<Item = Invitation> {
     view.folder
         .with_ending(INVITED)
@@ -60,7 +64,8 @@ fn invitations(view: &View) -> impl Iterator<Item = Invitation> {
         })
 }
 
-/// The draft of a group that has not started.
+/// Reads and validates the draft manifest of `group`. Returns `None` if there is no draft, or if the Group already
+/// exists.
 fn draft(view: &View, group: &GroupName) -> anyhow::Result<Option<Value>> {
     let file = format!("{group}.{DRAFT}");
     let Some(text) = view
@@ -77,7 +82,7 @@ fn draft(view: &View, group: &GroupName) -> anyhow::Result<Option<Value>> {
     Ok(Some(object))
 }
 
-/// The group of an invitation, unless the agency cannot be invited.
+/// Checks that the agency in `args` can be invited, and returns the group to invite it to.
 pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<GroupName> {
     registrar(view)?;
     let agency = &args.agency;
@@ -111,7 +116,8 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
     Ok(group)
 }
 
-/// The own Agencies and Nodes, with their signatures over the group if it is applied. Fails until all is signed.
+/// Exports the public facts of this namespace's Agencies and Nodes, including their signatures over the genesis of
+/// `group` if that Group is applied. Fails until the operator has signed all of them.
 fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let args = ExportArgs::of_group(group.as_str());
     let mut notes = vec![];
@@ -122,7 +128,8 @@ fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     Ok(objects)
 }
 
-/// The newest facts of the other certified agencies and their declared Nodes, without what they signed about other groups.
+/// Returns the newest public facts of the other certified agencies and their declared Nodes, for an invitation to
+/// `group`. Their requests, and their signatures about other groups, are left out.
 fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let mut all = vec![];
     for (name, agency) in view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some()) {
@@ -136,7 +143,7 @@ fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>>
             objects = vec![document("Agency", name.as_str(), json!(agency.spec))];
             objects.extend(nodes.map(|(name, it)| document("Node", name.as_str(), json!(it.spec))));
         }
-        // An agency can sign any name. Only a manifest here says that the name is its own.
+        // An agency can sign any node name. Only a manifest in this namespace confirms that the name belongs to it.
         let is_declared = |node: &str| {
             view.known
                 .nodes
@@ -172,7 +179,8 @@ fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>>
     Ok(all)
 }
 
-/// Fails until the operator has signed everything. An open invitation with the same terms is given again.
+/// Builds an invitation to `group`, or returns the agency's existing invitation if that has the same terms and has not
+/// expired. Fails until the operator has signed everything, so the caller retries.
 pub(super) fn invitation(view: &View, args: &InviteArgs, group: &GroupName) -> anyhow::Result<Invitation> {
     let (name, consortium) = registrar(view)?;
     let mut spec = match draft(view, group)? {
@@ -210,7 +218,8 @@ pub(super) fn invitation(view: &View, args: &InviteArgs, group: &GroupName) -> a
     })
 }
 
-/// Checks the facts of all agencies together, in a namespace that has only the Consortium.
+/// Checks an invitation's `objects` as the invited agency will: all together, against a namespace that knows no
+/// Agencies or Nodes yet.
 fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
     let mut blank = view.with(view.folder.clone())?;
     blank.known.agencies.clear();
@@ -218,7 +227,8 @@ fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
     blank.checked_facts(objects).map(drop)
 }
 
-/// Checks that an application has one agency and its nodes, all signed by the key of its request.
+/// Verifies that an application contains exactly one agency and its nodes, all signed with the key of its certificate
+/// signing request. Returns the parsed manifests and that request.
 fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
     let name = &application.from;
     let (consortium, found) = registrar(view)?;
@@ -273,7 +283,8 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
     Ok((facts, request))
 }
 
-/// The folder with the agency admitted, and the invitation that it answered.
+/// Verifies an application and its verification phrase. Returns the manifest folder with the agency added and listed
+/// for certification, and the invitation that the application answers.
 pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) -> anyhow::Result<(Folder, Invitation)> {
     let name = &application.from;
     let (consortium, found) = registrar(view)?;
@@ -332,7 +343,8 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
     Ok((folder, invitation))
 }
 
-/// Turns the draft into the Group, with the applicant's sealers and seat.
+/// Turns the draft of `group` into a Group manifest, and adds the applicant's sealers and committee seat to its
+/// genesis.
 fn found_group(
     view: &View,
     folder: &mut Folder,
@@ -372,7 +384,8 @@ fn found_group(
     )
 }
 
-/// Both founders complete the draft in this way, each in its own folder.
+/// Adds the second founding agency's sealers and committee seat to the genesis of `group`. Both founders call this on
+/// their own folders, so that they arrive at the same genesis.
 pub(super) fn add_founder(
     folder: &mut Folder,
     group: &GroupName,
@@ -392,7 +405,8 @@ pub(super) fn add_founder(
     )
 }
 
-/// The hash that the operator will compute. A genesis is recorded once, so a difference must be found before it is applied.
+/// Computes the genesis hash that the operator will derive for `group`. A genesis is recorded only once, so a mismatch
+/// between the founders must be found before the Group is applied.
 fn computed_hash(view: &View, group: &GroupName) -> anyhow::Result<String> {
     let known = &view.known;
     let consortium = view.consortium()?.1;
@@ -418,7 +432,8 @@ fn computed_hash(view: &View, group: &GroupName) -> anyhow::Result<String> {
     Ok(made.map_err(error_of)?.hash.to_string())
 }
 
-/// Fails until the operator has issued the certificate and signed the genesis.
+/// Builds the welcome file that carries the invited agency's certificate. Fails until the operator has issued the
+/// certificate and signed the genesis, so the caller retries.
 pub(super) fn welcome(view: &View, invitation: &Invitation) -> anyhow::Result<Welcome> {
     let to = &invitation.to;
     let group = &invitation.terms.group;

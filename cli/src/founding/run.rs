@@ -1,4 +1,7 @@
-//! Carries the commands out: checks first, then the folder, the backend, and the file for the other side.
+//! Runs the founding commands and performs their input and output.
+//!
+//! A command first runs its checks. It then writes the folder of manifests, applies it through the backend, waits for
+//! the operator, and writes the file to send to the other agency.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -29,24 +32,26 @@ use crate::yaml_text::documents;
 use crate::{describe_error, vote};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// The agency's own phrase, for the calls with later members.
+/// The name of the file in the manifest folder that keeps the agency's verification phrase, for telephone calls with
+/// agencies that join later.
 const PHRASE_FILE: &str = "phrase.txt";
 
-/// The result of a command.
+/// The result of a founding command: the files that it wrote, and what the user should do next.
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
-    /// The files of the folder that are new or changed.
+    /// The files in the manifest folder that the command created or changed.
     written: Vec<PathBuf>,
     notes: Vec<String>,
-    /// The file for the other side.
+    /// The file that the user must send to the other agency, if the command wrote one.
     send: Option<PathBuf>,
-    /// The phrase to read out.
+    /// The verification phrase that the user must read out to the other agency, if any.
     phrase: Option<String>,
     /// The next steps, each with the agency that takes it.
     next: Vec<String>,
 }
 
-/// With `--no-apply`: the command cannot go on before somebody else has applied the folder.
+/// The error that ends a command run with `--no-apply` when it cannot continue until somebody else has applied the
+/// manifests. The text says what is pending.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct NotApplied(String);
@@ -56,12 +61,13 @@ struct Session<'a> {
     dir: &'a Path,
     applies: bool,
     timeout: Duration,
-    /// The agencies whose bundles the command needs.
+    /// The agencies whose bundles, relayed by peers, the command needs to read.
     senders: Vec<AgencyName>,
     report: Report,
 }
 
-/// Runs a command, and prints the next step.
+/// Runs a founding command, and prints its report with the next steps. Returns true on success; every failure is an
+/// error.
 pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, format: Format) -> anyhow::Result<bool> {
     let report = Box::pin(carry_out(backend, command)).await?;
     if format == Format::Json {
@@ -77,7 +83,11 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
     output::text(&lines.map(|line| line + "\n").collect::<String>()).map(|()| true)
 }
 
-/// Runs a command, and returns its report without printing it.
+/// Runs a founding command, and returns its report without printing it.
+///
+/// # Errors
+///
+/// Fails if a check refuses the input, if the manifests cannot be written or applied, or if a wait exceeds `--timeout`.
 pub async fn carry_out<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>) -> anyhow::Result<Report> {
     let common = command.common();
     let mut session = Session {
@@ -134,7 +144,8 @@ impl Session<'_> {
         View::new(folder, applied, received, Timestamp::now())
     }
 
-    /// Writes the edited folder if the schemas accept it, and applies it.
+    /// Validates the edited manifest folder, writes it to disk, and applies it unless `--no-apply` was given.
+    /// `until_blocks` is passed on to `Backend::apply`.
     async fn commit(&mut self, view: &View, folder: Folder, until_blocks: bool) -> anyhow::Result<()> {
         let edited = view.with(folder)?;
         self.report.written.extend(edited.folder.save(&view.folder, self.dir)?);
@@ -146,7 +157,10 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Looks until `ready` succeeds. Its error says what is waited for.
+    /// Polls the namespace until `ready` succeeds, and returns the last view with the result. The error from `ready` is
+    /// shown as the reason for waiting.
+    ///
+    /// Fails after the timeout, or with `NotApplied` after the first attempt if `--no-apply` was given.
     async fn until<T>(&self, ready: impl Fn(&View) -> anyhow::Result<T>) -> anyhow::Result<(View, T)> {
         let started = Instant::now();
         let mut progress = Progress::new();
@@ -168,7 +182,7 @@ impl Session<'_> {
             }
             progress.waiting_since(started, &format!("waiting: {why}"));
             tokio::time::sleep(POLL_INTERVAL).await;
-            // No operator runs on a machine between two commands.
+            // No operator runs in the background on a machine, so each poll has to reconcile the manifests again.
             if self.backend.platform() == Platform::Machine {
                 self.backend.apply(self.dir, &[], false).await?;
             }
@@ -177,7 +191,8 @@ impl Session<'_> {
         found
     }
 
-    /// Waits for the own nodes, and for a quorum of the group if one is given.
+    /// Waits until the local Agency is `Ready`. On a cluster, also waits for the local Nodes, and for `group` to have a
+    /// quorum if one is given.
     async fn until_running(&self, group: Option<&str>) -> anyhow::Result<View> {
         let is_cluster = self.backend.platform() == Platform::Cluster;
         let running = self.until(|view| {
@@ -193,7 +208,8 @@ impl Session<'_> {
         Ok(running.await?.0)
     }
 
-    /// The path of the file for the other side. In the folder it would be taken for a manifest.
+    /// Returns the path for the file to send to the other agency: `given`, or else `AGENCY-KIND.yaml`. Fails if the
+    /// path is in the manifest folder, where the file would be mistaken for a manifest.
     fn outbox(&self, given: Option<&Path>, agency: &AgencyName, kind: &str) -> anyhow::Result<PathBuf> {
         let path = given.map_or_else(|| format!("{agency}-{kind}.yaml").into(), Path::to_owned);
         let full = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path));
@@ -206,7 +222,8 @@ impl Session<'_> {
         Ok(path)
     }
 
-    /// Writes the file, and returns its name for the recipient's command.
+    /// Writes `letter` to `path`, and adds sending it to the user's next steps. Returns the file name, for use in the
+    /// command suggested to the recipient.
     fn send(&mut self, letter: &Letter, path: PathBuf) -> anyhow::Result<String> {
         fs::write(&path, letter.to_text()?).with_context(|| format!("write {}", path.display()))?;
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -218,7 +235,7 @@ impl Session<'_> {
         Ok(name)
     }
 
-    /// Shows the own phrase, and writes it into the folder with the other changes.
+    /// Adds the agency's verification phrase to the report and to `folder`, and saves the folder with all its changes.
     fn keep_phrase(&mut self, view: &View, mut folder: Folder, phrase: &Phrase) -> anyhow::Result<()> {
         folder.files.insert(PHRASE_FILE.to_owned(), format!("{phrase}\n"));
         self.report.written.extend(folder.save(&view.folder, self.dir)?);
@@ -226,7 +243,8 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// A command as its user types it here.
+    /// Formats a command line to suggest to the user: the program's name, `words`, and the options for this namespace
+    /// and folder.
     fn command(&self, view: &View, words: &str) -> String {
         let program = self.backend.platform().program();
         let namespace = &view.known.namespace;
@@ -318,7 +336,7 @@ impl Session<'_> {
             .files
             .insert(APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
         self.keep_phrase(&view, folder, &own)?;
-        // The one that `admit` takes.
+        // Report the application's phrase instead, because that is the one that `admit` expects.
         self.report.phrase = Some(answer.to_string());
         let file = self.send(&Letter::Application(application), out)?;
         for (member, phrase) in applicant::phrases_of_members(&view, &invitation.from)? {
@@ -371,7 +389,7 @@ impl Session<'_> {
         let group = &welcome.group;
         let folder = applicant::accept(&view, &welcome, &args.phrases)?;
         let unchecked = applicant::check_phrases(&view, &welcome.from, &args.phrases)?;
-        // At once: the report comes only when the nodes run.
+        // Print these warnings now, because the report appears only once the nodes are running.
         let mut progress = Progress::new();
         for (member, phrase) in unchecked {
             progress.done(&format!("Not checked here: {member} must have read out {phrase}."));
@@ -431,7 +449,8 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Casts the own votes that are missing, and returns the seats that have yet to vote.
+    /// Casts the outstanding votes of this namespace's agencies for a new agency's requests. Returns the names of the
+    /// committee members that have yet to vote.
     async fn vote(&self, agency: &AgencyName, requests: &approve::Requests) -> anyhow::Result<Vec<String>> {
         let client = StatusClient::new(Arc::clone(self.backend));
         let started = Instant::now();
@@ -450,7 +469,7 @@ impl Session<'_> {
                     format!("no node gives the state of {}", requests.group)
                 }
                 None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
-                // The operator may cast the same vote at this moment, so a failure is looked at again.
+                // The operator may cast the same vote at this moment, so after a failure the state is read again.
                 Some((approval, voter)) => match vote::cast(&client, &status, approval, voter, false).await {
                     Ok(_) if started.elapsed() < self.timeout => continue,
                     Ok(_) => format!("the vote on {} is the last that was cast", approval.subject),

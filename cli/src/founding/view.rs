@@ -1,4 +1,5 @@
-//! Everything that a command decides on. Pure.
+//! The input of the founding commands: the folder of manifests, combined with the applied objects and the bundles
+//! received from peers. This module performs no I/O.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,12 +15,16 @@ use serde_json::{Value, json};
 use super::folder::{Folder, name_of, parse};
 use crate::bundle::import::refusals;
 
+/// The state on which a founding command bases its decisions: the manifest folder, the applied objects, the relayed
+/// bundles and the current time.
 pub(super) struct View {
     pub(super) folder: Folder,
-    /// The folder's objects with the statuses of the applied ones, and the applied objects that the folder lacks.
+    /// The union of the folder's objects and the applied objects. Each has the status of its applied version, and also
+    /// that version's spec if it holds newer signed facts.
     pub(super) known: NamespaceManifests,
     pub(super) applied: NamespaceManifests,
-    /// The objects of [`crate::backend::Backend::received`].
+    /// The unverified manifests of other agencies that peers have relayed, as read by
+    /// [`crate::backend::Backend::received`].
     pub(super) received: Vec<Value>,
     pub(super) now: Timestamp,
 }
@@ -29,7 +34,7 @@ pub(super) fn error_of(hold: Hold) -> anyhow::Error {
     anyhow!("{}", obstacle.message)
 }
 
-/// The agency that an Agency or a Node belongs to.
+/// Returns the name of the agency that a manifest belongs to: `spec.agency` for a Node, and its own name for an Agency.
 pub(super) fn owner_of(object: &Value) -> &str {
     object["spec"]["agency"].as_str().unwrap_or_else(|| name_of(object))
 }
@@ -67,7 +72,8 @@ impl View {
         })
     }
 
-    /// The same with an edited folder, which is checked by the schemas.
+    /// Returns a copy of this view that uses the edited `folder`. Fails if the folder's manifests do not match the CRD
+    /// schemas.
     pub(super) fn with(&self, folder: Folder) -> anyhow::Result<Self> {
         Self::new(folder, self.applied.clone(), self.received.clone(), self.now)
     }
@@ -83,7 +89,8 @@ impl View {
             .chain(all.groups.values().map(|it| json!(it)))
     }
 
-    /// The folder's objects, but for facts of which `bundle import` has applied newer ones.
+    /// Returns the folder's objects that should be applied. An external Agency or Node is left out if a newer signed
+    /// version has already been applied, for example by `bundle import`.
     pub(super) fn objects_to_apply(&self) -> Vec<Value> {
         let key = |it: &Value| (it["kind"].to_string(), name_of(it).to_owned());
         let live: BTreeMap<_, _> = self.applied_objects().map(|it| (key(&it), sequence(&it))).collect();
@@ -92,7 +99,8 @@ impl View {
         objects
     }
 
-    /// The messages of the objects that need a person.
+    /// Returns a message for each applied object whose `Stalled` condition is true, which means that it needs manual
+    /// intervention.
     pub(super) fn stalled(&self) -> Vec<String> {
         let message = |object: Value| {
             let found = condition(&object, "Stalled").filter(|it| it["status"] == "True")?;
@@ -103,7 +111,7 @@ impl View {
         self.applied_objects().filter_map(message).collect()
     }
 
-    /// Fails with the reason until an object is applied and Ready.
+    /// Checks that an object has been applied and is `Ready`. The error says why it is not.
     pub(super) fn check_ready(&self, kind: &str, name: &str) -> anyhow::Result<()> {
         let object = self
             .applied_objects()
@@ -115,7 +123,10 @@ impl View {
         Ok(())
     }
 
-    /// The one Consortium, which the folder must have: another folder would overwrite it, or stop its nodes.
+    /// Returns the namespace's only Consortium, and fails if there are none or several.
+    ///
+    /// Also fails if the Consortium is not in the manifest folder, because applying a different folder would overwrite
+    /// it or stop its nodes.
     pub(super) fn consortium(&self) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
         let namespace = &self.known.namespace;
         match Vec::from_iter(&self.known.consortiums).as_slice() {
@@ -134,7 +145,8 @@ impl View {
         self.known.agencies.iter().filter(|(_, it)| it.spec.external.is_none())
     }
 
-    /// The agency that speaks for the namespace.
+    /// Returns the agency on whose behalf the founding commands act: the first local Agency by name. Fails if there is
+    /// none.
     pub(super) fn own_agency(&self) -> anyhow::Result<(&AgencyName, &Agency)> {
         self.own_agencies()
             .next()
@@ -146,7 +158,8 @@ impl View {
         own.map(|(name, _)| name).collect()
     }
 
-    /// Tells the addresses that other agencies are given, and warns of those that hold only here.
+    /// Returns notes for the user that list the node addresses given to other agencies, with a warning if some are
+    /// unreachable from outside this machine or cluster.
     pub(super) fn address_notes(&self) -> Vec<String> {
         let mut all = vec![];
         let mut local = vec![];
@@ -180,7 +193,8 @@ impl View {
         hash.with_context(|| format!("the genesis of Group/{group} is not computed here yet"))
     }
 
-    /// Types the objects of a file, which must all be external Agencies and Nodes.
+    /// Parses the objects of a received file into typed manifests, without verifying their signatures. Fails unless all
+    /// are external Agencies and Nodes.
     pub(super) fn parse_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
         let is_fact = |it: &Value| {
             (it["kind"] == "Agency" || it["kind"] == "Node")
@@ -194,7 +208,8 @@ impl View {
         parse(objects, "the file", &self.known.namespace)
     }
 
-    /// The facts of certified agencies, if they pass every check of `bundle import`.
+    /// Parses and verifies the public facts of other agencies. Fails unless each agency has a certificate and the
+    /// objects pass every check of `bundle import`.
     pub(super) fn checked_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
         let facts = self.parse_facts(objects)?;
         for (name, agency) in &facts.agencies {
@@ -210,7 +225,7 @@ impl View {
         Ok(facts)
     }
 
-    /// The bundle of an agency that peers have passed on; empty if there is none.
+    /// Returns the manifests of `agency` that peers have relayed, or an empty list if none have arrived.
     pub(super) fn received_from(&self, agency: &str) -> Vec<Value> {
         self.received
             .iter()
@@ -220,7 +235,8 @@ impl View {
     }
 }
 
-/// A condition of the present generation.
+/// Returns an object's status condition of type `kind`, or `None` if it is missing or the status describes an older
+/// generation of the object.
 fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     let status = &object["status"];
     let is_current = status["observedGeneration"].as_i64() >= object["metadata"]["generation"].as_i64();
@@ -228,7 +244,8 @@ fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     conditions.find(|it| it["type"] == kind)
 }
 
-/// Unless a node is exposed, by `advertise` or a load balancer, its name is one that only its cluster resolves.
+/// Returns whether `address` can be reached only from the same machine or cluster. `is_exposed` says whether the node
+/// has an advertised address or a load balancer. Without either, only its own cluster resolves its host name.
 fn is_local(address: &str, is_exposed: bool) -> bool {
     match address.parse::<SocketAddr>() {
         Ok(it) => it.ip().is_loopback() || it.ip().is_unspecified(),

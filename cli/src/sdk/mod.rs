@@ -1,4 +1,7 @@
-//! `sdk`: hands out the folder that an agency's applications connect with. Both programs gather its files, and the rest is here.
+//! `sdk`: writes the folder of certificates, key and configuration with which an agency's applications connect through
+//! FISCO's SDKs.
+//!
+//! Each program reads the credentials from its own platform. This module validates and writes them.
 
 mod revoked;
 
@@ -20,13 +23,14 @@ use serde_json::json;
 use crate::key_file;
 use crate::terminal::output::{self, Format};
 
-/// Texts by file name. One of them is a private key.
+/// The contents of an SDK folder's files, by file name. One of the files is a private key.
 pub type Files = BTreeMap<String, String>;
 
-/// The configuration comes first, because it marks the folder as the agency's: an interrupted run can be repeated.
+/// The files of an SDK folder, in the order in which they are written. The configuration comes first because its
+/// heading identifies the folder as the agency's, which allows an interrupted run to be repeated.
 const FILES: [&str; 4] = [sdk::CONFIG, sdk::TRUST, sdk::CERTIFICATE, sdk::KEY];
 
-/// The options of `sdk` in both programs.
+/// The arguments of the `sdk` command, shared by `althing` and `kubectl althing`.
 #[derive(Debug, Args)]
 pub struct SdkArgs {
     /// The agency whose applications connect
@@ -37,19 +41,26 @@ pub struct SdkArgs {
     pub peers: Vec<SocketAddr>,
 }
 
-/// The folder of an agency, before it has a place. It has no `Debug`, because it holds a key.
+/// The credentials and node addresses for an agency's applications, ready to be written to a destination. The type does
+/// not implement `Debug`, because it holds a private key.
 pub struct SdkFolder {
     agency: AgencyName,
-    /// All files but the configuration.
+    /// The certificate files and the private key file. The configuration file is generated separately.
     credentials: Files,
     peers: Vec<String>,
-    /// 128 hex digits.
+    /// The public key of the SDK certificate, as 128 hex digits.
     public_key: String,
     not_after: jiff::Timestamp,
 }
 
 impl SdkFolder {
-    /// Takes the certificates and the key from `found`. `peers` are the agency's nodes, as [`sdk::peer`] formats them.
+    /// Builds an SDK folder from the certificates and the key in `found`. `peers` holds the addresses of the agency's
+    /// nodes, as [`sdk::peer`] formats them, and is used unless `--peer` was given.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file is missing or invalid, if the key does not match the certificate, or if there is no node
+    /// address.
     pub fn new(args: &SdkArgs, mut found: Files, peers: Vec<String>) -> anyhow::Result<Self> {
         let agency = args.agency.clone();
         found.retain(|file, _| file != sdk::CONFIG && FILES.contains(&file.as_str()));
@@ -82,8 +93,13 @@ impl SdkFolder {
         })
     }
 
-    /// The files to write to a `destination` that holds `found`, and that applications see at `path`. Refuses a place with files of these names
-    /// from anybody else. A configuration that a person has edited is left out.
+    /// Returns the files to write to a destination that currently holds `found`. `destination` names it in messages,
+    /// and `path` is the directory at which applications will see it. A configuration that the user has edited is left
+    /// out, with a warning.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the destination holds SDK files that this command did not write for the same agency.
     pub fn changes(&self, destination: &str, path: &str, found: &Files) -> anyhow::Result<Files> {
         let config = found.get(sdk::CONFIG);
         let is_own = config.is_some_and(|text| text.starts_with(&sdk::heading(&self.agency)));
@@ -108,17 +124,22 @@ impl SdkFolder {
         Ok(files)
     }
 
-    /// Writes the folder to `out`, or renews it there, and reports.
+    /// Creates or updates the SDK files in the directory `out`, and prints how to use them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the directory cannot be written, or holds SDK files from another source.
     pub fn write(&self, out: &Path, format: Format) -> anyhow::Result<()> {
         let created = DirBuilder::new().recursive(true).mode(0o700).create(out);
-        // An absolute path, because java-sdk starts a relative one at the working directory.
+        // The path must be absolute, because java-sdk resolves a relative one against the application's working
+        // directory.
         let out = created
             .and_then(|()| out.canonicalize())
             .with_context(|| format!("create {}", out.display()))?;
         let path = out.to_str().context("the folder's path is not UTF-8")?;
         let changes = self.changes(path, path, &read(&out)?)?;
         for (file, text) in FILES.into_iter().filter_map(|file| Some((file, changes.get(file)?))) {
-            // By renaming, so that an application never reads half a file.
+            // Write a temporary file and rename it, so that an application never reads a partial file.
             let new = out.join(format!(".{file}.{}", std::process::id()));
             key_file::create(&new, text)?;
             fs::rename(&new, out.join(file)).with_context(|| format!("write {path}/{file}"))?;
@@ -126,7 +147,8 @@ impl SdkFolder {
         self.report(path, path, "", format)
     }
 
-    /// Prints where the folder is and what to do next. `steps` are lines that come before the SDK is started.
+    /// Prints where the SDK files were written and how to use them. `path` is the directory at which applications see
+    /// them, and `steps` holds additional instructions to follow before starting the SDK.
     pub fn report(&self, destination: &str, path: &str, steps: &str, format: Format) -> anyhow::Result<()> {
         let Self {
             agency,
@@ -157,7 +179,7 @@ impl SdkFolder {
     }
 }
 
-/// Those of the SDK's files that a folder has.
+/// Reads the SDK files that already exist in `folder`.
 fn read(folder: &Path) -> anyhow::Result<Files> {
     let mut found = Files::new();
     for file in FILES {

@@ -1,4 +1,4 @@
-//! A folder that nodes would refuse is not handed out.
+//! Prevents `sdk` from handing out revoked credentials, which the nodes would refuse.
 
 use althing_operator::pki::inspect;
 use althing_operator::sdk;
@@ -8,7 +8,12 @@ use anyhow::ensure;
 use super::SdkFolder;
 
 impl SdkFolder {
-    /// Refuses a folder that `revoked` covers. `replace` says how the agency gets another key.
+    /// Checks the SDK credentials against the revocation list, and returns them unchanged if they are not on it.
+    /// `replace` is the advice on getting a new key, for the error message.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the agency, the key or any certificate in the chain is revoked.
     pub fn unless_revoked(self, revoked: &Blacklist, replace: &str) -> anyhow::Result<Self> {
         let agency = &self.agency;
         let chain = inspect::all(self.credentials.get(sdk::CERTIFICATE).map_or("", String::as_str))?;

@@ -1,4 +1,4 @@
-//! The changes that are open to a vote, with their votes and effects. Pure.
+//! Lists the governance changes that are open to a vote, with their votes and effects. This module performs no I/O.
 
 use althing_governance::{Ballot, BlockTime, ChangeId, Role, Subject, SystemConfig};
 use althing_operator::governance::{
@@ -12,44 +12,50 @@ use serde::{Serialize, Serializer};
 use super::model::GroupState;
 use super::observation::{Gap, Observation};
 
-/// A change that can be voted on. Without the chain's state it comes from the Group's status, and lacks `ballot` and the voters.
+/// A change to a group that its committee can vote on.
+///
+/// If no node supplied the governance state, the change is taken from the Group's status. `ballot` is then `None`, and
+/// the lists of voters are empty.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Approval {
     pub group: GroupName,
     pub group_id: GroupId,
     pub id: ChangeId,
-    /// A Node or Agency by its name, else its nodeID or account; or a key.
+    /// What the change applies to: the name of a Node or Agency (or its nodeID or account, if the name is unknown), or
+    /// the key of a setting.
     pub subject: String,
-    /// The value in force, as manifests write it.
+    /// The current value that the change would replace, in the notation of the manifests.
     pub from: String,
     pub to: String,
-    /// Whether it is to be carried out without proofs of life.
+    /// Whether the change is forced, so that it takes effect without liveness attestations from the nodes.
     pub force: bool,
-    /// The weight that has voted for it.
+    /// The total weight of the committee members that have voted for the change.
     pub votes: u64,
     pub needed: u64,
-    /// The seats that have voted for it, by name or else by account; the earliest first.
+    /// The committee members that have voted for the change, earliest first. Each is given by its agency's name, or by
+    /// its account if the name is unknown.
     pub voted: Vec<String>,
-    /// The block of each of those votes.
+    /// The height and time of the block that recorded each vote, in the same order as `voted`.
     #[serde(skip)]
     pub voted_at: Vec<BlockTime>,
     pub missing: Vec<String>,
-    /// The sealers that a protocol version with its votes waits for.
+    /// The sealers that a protocol upgrade still waits for, although it has enough votes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub awaited: Vec<AwaitedSealer>,
-    /// The agencies without a seat that ask for it.
+    /// The agencies that have requested the change but have no committee seat.
     pub asked_by: Vec<String>,
-    /// Whether a manifest of this namespace declares it.
+    /// Whether a manifest in this namespace declares the change.
     pub declared: bool,
     #[serde(serialize_with = "sentence")]
     pub effect: Option<Effect>,
     #[serde(skip)]
     pub ballot: Option<Ballot>,
-    /// The own agencies with a seat that have not voted for it. [`super::AgencyState::may_sign`] says whether this user can act for one.
+    /// This namespace's agencies that have a committee seat and have not voted for the change.
+    /// [`super::AgencyState::may_sign`] says whether the user can act for such an agency.
     #[serde(skip)]
     pub may_vote: Vec<AgencyName>,
-    /// The own agencies that have voted for it.
+    /// This namespace's agencies that have voted for the change, and can therefore withdraw a vote.
     #[serde(skip)]
     pub may_withdraw: Vec<AgencyName>,
 }
@@ -58,13 +64,14 @@ fn sentence<S: Serializer>(effect: &Option<Effect>, serializer: S) -> Result<S::
     effect.as_ref().map(ToString::to_string).serialize(serializer)
 }
 
-/// The open changes of a group. Declared ones that name something unknown are added to `gaps`.
+/// Returns the changes that are open to a vote in `group`. Declared changes that refer to something unknown are
+/// reported in `gaps`.
 pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut Vec<Gap>) -> Vec<Approval> {
     let Some(name) = &group.name else { return vec![] };
     let Some(view) = &group.chain else {
         let status = observation.status(&ObjectRef::Group(name.clone()));
         let changes = status.iter().flat_map(|status| &status.facts.changes);
-        // On this machine a status is as old as the last `up`.
+        // On a machine, the recorded status dates from the last `up` and may be outdated, so it is not used.
         let changes = changes.filter(|_| observation.platform == super::Platform::Cluster);
         return changes.filter_map(|change| recorded(name, group, change)).collect();
     };

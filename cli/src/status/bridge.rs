@@ -1,4 +1,6 @@
-//! The bridges of a status, from the reports of the own agents. Nothing here asks a foreign chain, so its URLs are never known. Pure.
+//! Derives the state of each token bridge from the reports of this namespace's bridge agents.
+//!
+//! This module performs no I/O. It never queries a foreign chain, and so never sees the URLs of that chain's endpoints.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -17,26 +19,30 @@ const SYMBOL_CHARS_MAX: usize = 12;
 const NAME_CHARS_MAX: usize = 48;
 const SENTENCE_CHARS_MAX: usize = 600;
 
-/// A bridge, over all own agents. Its texts are escaped and cut, because contracts and endpoints choose them.
+/// The state of a token bridge, combined from the reports of this namespace's agents. Its texts are escaped and
+/// shortened, because they come from untrusted contracts and endpoints.
+///
+/// `token`, `sums`, `chains`, `changes` and `transfers` all come from the agent with the least severe problems.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeState {
     pub namespace: Namespace,
     pub name: BridgeName,
-    /// The Group with the wrapped token; `None` without the Bridge's manifest.
+    /// The name of the Group that holds the wrapped token, or `None` if the Bridge's manifest is unavailable.
     pub group: Option<String>,
-    /// The Group that locks the token, if the foreign chain is one.
+    /// The name of the Group in which the original token is locked, if the bridge's foreign chain is also a Group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub foreign_group: Option<String>,
     pub verdict: BridgeVerdict,
-    /// That of the group's contracts, else that of the manifest.
+    /// The number of signatures that a transfer needs, according to the group's bridge contracts or, if no agent
+    /// reports those, the manifest.
     pub threshold: usize,
-    /// Ascending by agency.
+    /// The bridge's signers, sorted by agency name.
     pub signers: Vec<SignerState>,
-    /// The message of its condition `Ready`, if that was last recorded as not true.
+    /// The message of the Bridge's `Ready` condition, if that condition was not true when it was last recorded.
     #[serde(skip)]
     pub obstacle: Option<String>,
-    /// This and all below is the view of the agent with the mildest problems.
+    /// The bridged token, as reported by the agent with the least severe problems, or `None` if it is not known.
     pub token: Option<Token>,
     pub sums: Option<Sums>,
     pub chains: Option<Sides<ChainStatus>>,
@@ -45,72 +51,75 @@ pub struct BridgeState {
     pub transfers: Vec<Transfer>,
 }
 
-/// Whether a bridge carries transfers.
+/// The overall health of a token bridge, which says whether it processes transfers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum BridgeVerdict {
-    /// All own agents work, apart from suspended ones.
+    /// The bridge is healthy: all of this namespace's agents are working, apart from suspended ones.
     Healthy,
-    /// An own agent does not, and the others may suffice.
+    /// One of this namespace's agents is not working, but the remaining agents may be enough to sign transfers.
     Impaired,
-    /// The agents that lack are still reading the chains.
+    /// Some of this namespace's agents are still catching up with the chains, and none has failed.
     Starting,
     Paused,
-    /// Too few agents sign, the contracts are wrong, or the agencies have yet to reconcile.
+    /// The bridge processes no transfers, because too few agents sign, the contracts are wrong, or the agencies have
+    /// yet to reconcile its two sides.
     Stopped,
-    /// An agent finds less locked than there are wrapped tokens.
+    /// An agent reports that fewer tokens are locked than there are wrapped tokens.
     Deficit,
     NotDeployed,
-    /// All own agents are suspended.
+    /// All of this namespace's bridge agents are suspended.
     Suspended,
     Unknown,
 }
 
-/// An agency that signs, and its agent.
+/// An agency that signs a bridge's transfers, with the state of the agent (the process) that does so on its behalf.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SignerState {
     pub agency: AgencyName,
     pub account: Option<Address>,
     pub state: AgentHealth,
-    /// The gravest first.
+    /// The problems that the agent reports, the most severe first.
     pub problems: Vec<Problem>,
-    /// The reason why an own agent gave no report.
+    /// Why the agent could not be queried, if it belongs to this namespace and gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unreachable: Option<Unreachable>,
-    /// The operator's words about an agent that cannot be asked from here.
+    /// The operator's recorded message about the agent. It is set only if the user has no way to query the agent
+    /// directly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     #[serde(skip)]
     pub log: Option<PathBuf>,
 }
 
-/// The gravest fact about an agent.
+/// The health of a bridge agent. If several states apply, the most severe one is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum AgentHealth {
     Works,
-    /// It has not yet read both chains.
+    /// The agent has not yet caught up with both chains.
     Starting,
-    /// It is not ready, and may still sign.
+    /// The agent has a problem and is not ready, but may still be signing transfers.
     Impaired,
-    /// It runs, and signs nothing.
+    /// The agent is running, but has stopped signing.
     Halted,
-    /// It has no process, or does not answer.
+    /// The agent is not running, or does not respond.
     Down,
-    /// `spec.suspend` of its Agency or Consortium has stopped it.
+    /// The agent was stopped by `spec.suspend` of its Agency or Consortium.
     Suspended,
-    /// Another operator runs it.
+    /// The agent belongs to an external agency, and runs outside this namespace.
     External,
     Unknown,
 }
 
 impl BridgeVerdict {
-    /// Whether the contracts would take a transfer that no agent carries on.
+    /// Returns whether the bridge's contracts would accept a new transfer that the agents would not complete.
     pub const fn is_stop(self) -> bool {
         matches!(self, Self::Stopped | Self::Deficit | Self::Suspended)
     }
 
+    /// Returns the verdict as the status table shows it.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
@@ -138,18 +147,19 @@ impl BridgeState {
         self.verdict == BridgeVerdict::NotDeployed || self.own_signers().all(is_ready)
     }
 
+    /// Returns the signers whose agents belong to this namespace.
     pub fn own_signers(&self) -> impl Iterator<Item = &SignerState> {
         self.signers.iter().filter(|it| it.state != AgentHealth::External)
     }
 
-    /// The number of own agents in a state.
+    /// Returns the number of the bridge's agents that are in `state`.
     pub fn count(&self, state: AgentHealth) -> usize {
         self.signers.iter().filter(|it| it.state == state).count()
     }
 
     fn judge(&self, best: Option<&Status>, needed: usize, is_recorded_ready: bool) -> BridgeVerdict {
         let mut problems = self.signers.iter().flat_map(|it| &it.problems);
-        // These causes lie in the chains, so that the partners' agents have them too.
+        // These causes are in the state of the chains, so they affect the other agencies' agents too.
         let is_common = |it: &Problem| matches!(it.cause, Cause::Unreconciled | Cause::WrongContracts);
         let suspended = self.count(AgentHealth::Suspended);
         let able = self.signers.len() - self.count(AgentHealth::Halted) - self.count(AgentHealth::Down) - suspended;
@@ -176,7 +186,7 @@ impl BridgeState {
     }
 }
 
-/// The declared bridges, and those whose agents run without a manifest; ascending by name.
+/// Returns the state of every bridge that has a manifest or an agent in the namespace, sorted by name.
 pub(super) fn all(observation: &Observation) -> Vec<BridgeState> {
     let declared = observation.manifests.iter().flat_map(|it| it.bridges.keys());
     let running = observation.agents.keys().map(AgentName::bridge);
@@ -191,7 +201,8 @@ fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
     let declared = declared.filter_map(|it| AgencyName::new(&*it.agency).ok());
     let agencies: BTreeSet<_> = declared.chain(agents().map(|(it, _)| it.agency().clone())).collect();
     let reports = agents().filter_map(|(_, agent)| agent.report.as_ref().ok());
-    // The first of equals, so that the page does not jump between agents that are a block apart.
+    // Take the first of equally healthy agents, so that the display does not jump between agents that are a block
+    // apart.
     let best = reports.rev().max_by_key(|it| {
         let cause = it.obstacle().map(|it| it.cause);
         (it.chains.is_some(), cause.is_none(), cause)
@@ -225,7 +236,8 @@ fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
         change.summary = sentence(&change.summary);
     }
     if spec.is_none_or(|it| it.contracts.is_some()) {
-        // Without the manifest, the partners are unknown, and the own agents alone prove no lack.
+        // Without the manifest the external signers are unknown, so the local agents are not required to reach the
+        // threshold alone.
         state.verdict = state.judge(best, spec.map_or(1, |_| state.threshold), is_ready);
     }
     state

@@ -1,11 +1,12 @@
-//! The bridges in `status` and `up`, on this machine and on a cluster. Pure.
+//! Formats the table of token bridges that `status` and `up` print.
 
 use crate::bridge::amount;
 use crate::status::{AgentHealth, BridgeState, BridgeVerdict};
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::table::{Table, or_dash};
 
-/// A row for each bridge, under the name that is given with it. Empty without any.
+/// Formats a table with a row for each pair of display name and bridge. Returns an empty string if there are no
+/// bridges.
 pub(super) fn text<'a>(
     bridges: impl Iterator<Item = (String, &'a BridgeState)>,
     width: usize,

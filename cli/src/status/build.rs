@@ -1,4 +1,5 @@
-//! Draws the conclusions from an observation: roles, lag, live sealers and verdicts. Pure.
+//! Derives a `NamespaceStatus` from an `Observation`: the role and lag of each node, and the live sealers and overall
+//! health of each group. This module performs no I/O.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -19,7 +20,8 @@ use super::{approval, bridge, certificate};
 use crate::metrics::{ABSTAINING, BEHIND, HALTED};
 
 impl NamespaceStatus {
-    /// Without findings.
+    /// Derives the status of a namespace from the data that a backend has read. The list of `doctor` findings is left
+    /// empty.
     pub fn of(observation: &Observation) -> Self {
         let ids = observation.group_ids();
         let mut groups: Vec<_> = ids.into_iter().map(|id| observation.group(id)).collect();
@@ -30,7 +32,7 @@ impl NamespaceStatus {
         for group in &mut groups {
             observation.judge(group, &nodes);
         }
-        // Peers vouch for the sealers that cannot be asked.
+        // A sealer that could not be queried counts as in sync if a peer reports it as live.
         for node in &mut nodes {
             for member in node.groups.iter_mut().filter(|it| it.health == MemberHealth::Unknown) {
                 let is_live = |id| groups.iter().any(|it| it.id == member.group && it.live.contains(&id));
@@ -69,7 +71,8 @@ impl Observation {
         answers.filter_map(|(node, answer)| Some((node, answer.report.as_ref().ok()?)))
     }
 
-    /// The groups that are known, or that a node runs or has failed to run. A node also reports those that a person has stopped.
+    /// Returns the ids of the groups that the backend knows, and of those that a node runs or has failed to run. A node
+    /// also reports groups that an administrator has stopped, but those reports do not count.
     pub(super) fn group_ids(&self) -> BTreeSet<GroupId> {
         let run = self.answers.values().flat_map(|answer| {
             let groups = answer.report.iter().flat_map(|report| &report.groups);
@@ -78,7 +81,8 @@ impl Observation {
         self.groups.keys().chain(run.map(|(id, _)| id)).copied().collect()
     }
 
-    /// The nodes that have opened a group's ledger: the one with the most blocks first, and of equals a healthy member.
+    /// Returns the nodes that have opened a group's ledger, with their reports, sorted by descending height. At equal
+    /// height, members come before non-members, and running groups before halted ones.
     pub(super) fn by_height(&self, id: GroupId) -> Vec<(&NodeName, &GroupStatus)> {
         let all = self
             .reports()
@@ -99,7 +103,8 @@ impl Observation {
         self.manifests.as_ref()?.groups.get(group.name.as_ref()?)
     }
 
-    /// Sealers and observers: by the chain, else by the highest node, else by the status.
+    /// Returns the sealers and the observers of a group. They come from the governance state if available, otherwise
+    /// from the nodes' reports (the highest node's for the sealers), and otherwise from the Group's recorded status.
     fn lists(&self, id: GroupId) -> (Vec<NodeId>, Vec<NodeId>) {
         if let Some(chain) = self.chains.get(&id) {
             let governance = &chain.governance;
@@ -122,7 +127,7 @@ impl Observation {
         (sealers, observers.into_iter().collect())
     }
 
-    /// A group, without what [`Self::judge`] derives from its members.
+    /// Builds the state of a group, except for the fields that [`Self::judge`] later derives from its members.
     fn group(&self, id: GroupId) -> GroupState {
         let known = self.groups.get(&id).cloned().unwrap_or_default();
         let (sealers, observers) = self.lists(id);
@@ -160,7 +165,7 @@ impl Observation {
         }
     }
 
-    /// A node knows others by the beginnings of their nodeIDs, and people by their names.
+    /// Adds node names to a node's `message`, which refers to other nodes only by the first digits of their nodeIDs.
     fn with_names(&self, message: &str) -> String {
         self.index.nodes.iter().fold(message.to_owned(), |text, (name, id)| {
             text.replace(&format!(" {}", id.short()), &format!(" {name} ({})", id.short()))
@@ -226,7 +231,8 @@ impl Observation {
         }
     }
 
-    /// `None` if the node has nothing to do with the group.
+    /// Builds the role and health of the node `name` in `group`. Returns `None` if the node does not run the group and
+    /// is not assigned to it by the chain or the manifests.
     fn member(&self, name: &NodeName, group: &GroupState) -> Option<MemberState> {
         let id = group.id;
         let answer = self.answers.get(name);
@@ -255,7 +261,8 @@ impl Observation {
             height: open.map(|open| open.height),
             view: open.map(|open| open.view),
             lag: open.map(|open| behind(open).max(gauge(BEHIND) as u64)),
-            // The report calls a group halted that a person has stopped; the gauge does not.
+            // The report also describes a group that an administrator has stopped as halted, whereas the gauge does
+            // not.
             halted: gauge(HALTED) > 0.0 || open.is_some_and(|open| open.halted.is_some()),
             abstains: gauge(ABSTAINING) > 0.0,
             stalled: open.is_some_and(|open| open.stalled),
@@ -286,18 +293,20 @@ impl Observation {
         (member.is_hosted() || is_listed || is_named).then_some(member)
     }
 
-    /// Fills in the live sealers, the source and the verdict.
+    /// Fills in the fields of `group` that depend on its members' reports, such as the live sealers, the leader, the
+    /// node to query for chain data, and the overall health.
     fn judge(&self, group: &mut GroupState, nodes: &[NodeState]) {
         let id = group.id;
         let report = |node: &NodeState| self.answers.get(&node.name)?.report.as_ref().ok()?.groups.get(&id);
         let members = || nodes.iter().filter_map(|node| Some((node, node.member(id)?)));
-        // Peers count a node that hangs for some seconds more.
+        // Peers go on counting a hung node as live for a few seconds, so the result of querying it directly takes
+        // precedence.
         let down = members().filter(|(node, member)| {
             let was_asked = node.is_own && !node.is_hidden();
             was_asked && member.role == ChainRole::Sealer && !member.can_vote()
         });
         let down: BTreeSet<NodeId> = down.filter_map(|(node, _)| node.node_id).collect();
-        // Voting sealers go first: an observer may reach two that do not reach each other.
+        // Prefer the report of a voting sealer, because an observer may reach two sealers that cannot reach each other.
         let views = members()
             .filter(|(_, member)| member.height.is_some())
             .filter_map(|(node, member)| {
@@ -320,7 +329,7 @@ impl Observation {
         let serving = || inside().filter(|(_, member)| !member.halted);
         let source = inside().min_by_key(|(_, member)| (member.halted, Reverse(member.height)));
         group.source = source.map(|(node, _)| node.name.clone());
-        // Observers take no part in the rounds.
+        // Take the leader and the view from a sealer if possible, because observers take no part in consensus rounds.
         let voter = serving().min_by_key(|(_, it)| (it.role != ChainRole::Sealer, Reverse((it.height, it.view))));
         let round = voter.and_then(|(node, _)| report(node));
         let leader = round.and_then(|it| it.leader).filter(|it| !down.contains(it));
@@ -381,7 +390,8 @@ fn declared_role(group: &Group, node: &NodeName) -> Role {
     }
 }
 
-/// The operator's word, for a user who cannot ask the nodes.
+/// Derives a group's health from the conditions that the operator has recorded. This is the fallback for a user who
+/// cannot query the nodes.
 fn recorded_verdict(status: Option<&ObjectStatus>) -> Verdict {
     let Some(status) = status else {
         return Verdict::Unknown;

@@ -1,4 +1,4 @@
-//! The certificates of a namespace, by their ends. Pure.
+//! Lists the certificates of a namespace in the order in which they expire. This module performs no I/O.
 
 use althing_operator::pki::{inspect, renewal};
 use althing_operator::plan::IdentityKind;
@@ -7,23 +7,25 @@ use jiff::Timestamp;
 
 use super::observation::Observation;
 
+/// A summary of an X.509 certificate in a namespace: its holder, issuer and validity period.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
-    /// Never [`IdentityKind::Governance`], which has no certificate.
+    /// The kind of identity that is certified. This is never [`IdentityKind::Governance`], which has no certificate.
     pub kind: IdentityKind,
-    /// The name of its Consortium, Agency or Node.
+    /// The name of the Consortium, Agency or Node that the certificate belongs to.
     pub holder: String,
-    /// Whether its key is in this namespace. For a chain certificate: whether the Consortium is its registrar.
+    /// Whether the certificate's private key is in this namespace. For a chain certificate, this is true if the
+    /// namespace is the consortium's registrar.
     pub is_own: bool,
-    /// The common name of the certificate that signed it.
+    /// The common name of the certificate's issuer.
     pub issuer: String,
-    /// Lower-case hex.
+    /// The certificate's serial number, in lower-case hex.
     pub serial: String,
-    /// SHA-256, 64 hex digits.
+    /// The certificate's SHA-256 fingerprint, as 64 hex digits.
     pub fingerprint: String,
     pub not_before: Timestamp,
     pub not_after: Timestamp,
-    /// The moment from which the operator or `up` renews it, if it was issued here.
+    /// The time from which the operator or `althing up` renews the certificate, if it was issued in this namespace.
     pub renewal_due: Timestamp,
 }
 

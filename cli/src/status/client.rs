@@ -1,4 +1,5 @@
-//! Looks at a namespace through a backend, reads its chains and submits its transactions.
+//! The client that fetches a namespace's status through a backend, reads from its chains and submits governance
+//! transactions.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,10 +17,12 @@ use crate::backend::{Access, Backend};
 use crate::describe_error;
 use crate::doctor::{self, Finding, Symptom};
 
-/// Findings are kept so long while no state changes: the checks write to disks and read logs.
+/// How long the findings of `doctor` are cached while the namespace's health is unchanged. The checks are expensive,
+/// because they write to disks and read logs.
 const DIAGNOSIS_AGE_MAX: Duration = Duration::from_secs(10);
 
-/// A namespace, to look at repeatedly. All its futures are `Send`.
+/// A client for repeatedly fetching the status of one namespace, and for sending requests to its groups. All of its
+/// futures are `Send`.
 pub struct StatusClient {
     backend: Arc<dyn Backend>,
     diagnosis: Mutex<Option<Diagnosis>>,
@@ -31,7 +34,7 @@ struct Diagnosis {
     findings: Vec<Finding>,
 }
 
-/// The parts of a status whose change calls for a new diagnosis.
+/// The parts of a namespace's status that invalidate the cached `doctor` findings when they change.
 #[derive(PartialEq, Eq)]
 struct States {
     nodes: Vec<(NodeHealth, bool)>,
@@ -63,6 +66,7 @@ impl fmt::Debug for StatusClient {
 }
 
 impl StatusClient {
+    /// Creates a client for the namespace of `backend`. Nothing is read yet.
     pub fn new(backend: Arc<dyn Backend>) -> Self {
         Self {
             backend,
@@ -70,12 +74,16 @@ impl StatusClient {
         }
     }
 
-    /// For requests to a named node, and for ABI files.
+    /// Returns the underlying backend, for example to send a request to a specific node or to read ABI files.
     pub fn backend(&self) -> &dyn Backend {
         &*self.backend
     }
 
-    /// The status with its findings. Nodes that do not answer are part of it; an error means that the namespace itself cannot be read.
+    /// Fetches the namespace's status together with the findings of `doctor`, which may come from a short-lived cache.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the namespace itself cannot be read. A node that does not respond is reported in the status instead.
     pub async fn diagnose(&self) -> anyhow::Result<NamespaceStatus> {
         let observation = self.observe().await?;
         let mut status = NamespaceStatus::of(&observation);
@@ -87,7 +95,7 @@ impl StatusClient {
             Some(findings) => findings,
             None => {
                 let mut findings = doctor::examine(self.backend(), &observation, &status).await?;
-                // A status has these as verdicts.
+                // The group's verdict already shows that it cannot lose a sealer.
                 findings.retain(|finding| finding.symptom != Symptom::NoSpareSealer);
                 *diagnosis() = Some(Diagnosis {
                     at: Instant::now(),
@@ -100,7 +108,11 @@ impl StatusClient {
         Ok(status)
     }
 
-    /// The status without findings.
+    /// Fetches the namespace's status without running the checks of `doctor`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the namespace itself cannot be read.
     pub async fn fetch(&self) -> anyhow::Result<NamespaceStatus> {
         Ok(NamespaceStatus::of(&self.observe().await?))
     }
@@ -127,7 +139,8 @@ impl StatusClient {
         Ok(observation)
     }
 
-    /// The governance state from the first node that gives it; `None` if no node runs the group.
+    /// Fetches a group's governance state, trying its nodes by descending height until one supplies it. Returns `None`
+    /// if no node runs the group.
     async fn fetch_chain(&self, observation: &Observation, id: GroupId) -> anyhow::Result<Option<ChainView>> {
         let path = format!("/group/{id}");
         let request = rpc::state_request();
@@ -148,8 +161,15 @@ impl StatusClient {
         answer.map_err(|_| anyhow!("no answer within {} s", patience.as_secs()))?
     }
 
-    /// Posts a request or batch to the member of a group that the status names as its source, and returns the whole response.
-    /// Ethereum's methods and FISCO's are both answered. The caution of [`Backend::post`] applies.
+    /// Posts a JSON-RPC request or batch to the group's most up-to-date member (`GroupState::source`), and returns the
+    /// whole response. Both Ethereum's and FISCO's methods are served.
+    ///
+    /// As with [`Backend::post`], administrator credentials may be used, so the method must never come from untrusted
+    /// input.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `status` shows no responding member, or if the request cannot be delivered.
     pub async fn read(&self, status: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         let source = status.group(group).and_then(|found| found.source.as_ref());
         let node = source.with_context(|| format!("no member of group {group} in {} answers", status.namespace))?;
@@ -160,8 +180,12 @@ impl StatusClient {
         answer.with_context(|| format!("ask Node {node}"))
     }
 
-    /// Signs with the agency's governance key, and gives the transaction to the first member that takes it. Returns its hash without
-    /// waiting for a block.
+    /// Signs a governance transaction with the agency's key, and sends it to the group's local nodes in turn until one
+    /// accepts it. Returns the transaction's hash without waiting for a block.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key cannot be read or used, or if no node accepts the transaction.
     pub async fn submit(&self, status: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
         let key = self.backend.governance_key(&act.agency).await?;
         let signed = sign_acts(std::slice::from_ref(act), &key).with_context(|| format!("sign as {}", act.agency))?;

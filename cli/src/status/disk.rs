@@ -1,25 +1,27 @@
-//! The forecast for a node's disk.
+//! Estimates from a node's metrics when its disk will be full.
 
 use serde::Serialize;
 
 use crate::metrics::{Sample, named};
 
 const DAY_SECONDS: f64 = 86_400.0;
-/// The days below which `AlthingDiskRunsOut` fires.
+/// The number of remaining days below which a disk counts as running out of space. The alert `AlthingDiskRunsOut` uses
+/// the same threshold.
 const DAYS_MIN: u64 = 14;
 
-/// A disk on which the node's data grow.
+/// An estimate of how long a node's free disk space will last at the current rate of growth.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DiskForecast {
     pub free_bytes: u64,
     pub bytes_per_day: u64,
-    /// Whole days until it is full.
+    /// The number of whole days until the disk is full.
     pub days_left: u64,
 }
 
 impl DiskForecast {
-    /// `None` while the node has measured no growth.
+    /// Computes the disk forecast from a node's metrics. Returns `None` if the node has not measured any growth of its
+    /// data.
     pub fn of(metrics: &[Sample]) -> Option<Self> {
         let value = |name| named(metrics, name).next().map(|sample| sample.value);
         let free_bytes = value("althing_data_free_bytes")? as u64;
@@ -31,11 +33,12 @@ impl DiskForecast {
         })
     }
 
+    /// Returns whether the disk will be full in less than two weeks.
     pub const fn runs_out(&self) -> bool {
         self.days_left < DAYS_MIN
     }
 
-    /// The time until it is full, in words.
+    /// Formats the time until the disk is full, for example as "3 days" or "over 10 years".
     pub fn lasts(&self) -> String {
         match self.days_left {
             0 => "less than a day".to_owned(),

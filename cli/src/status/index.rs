@@ -1,4 +1,5 @@
-//! The names and declarations of a namespace.
+//! The index of a namespace, which maps names to nodeIDs and accounts, and lists the changes that its manifests
+//! declare.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,19 +13,20 @@ use althing_types::{Address, NodeId};
 pub struct NamespaceIndex {
     pub namespace: Namespace,
     pub nodes: BTreeMap<NodeName, NodeId>,
-    /// Its Agencies' accounts.
+    /// The governance account of each Agency that the namespace knows.
     pub accounts: BTreeMap<AgencyName, Address>,
-    /// Those of them that may vote from here.
+    /// The agencies whose governance keys are in this namespace, so that they can vote from here.
     pub own: BTreeSet<AgencyName>,
     /// The state that the manifests declare for each group.
     pub agreed: BTreeMap<GroupName, Agreed>,
-    /// Changes requested by agencies without a seat.
+    /// The changes that agencies without a committee seat have requested, by group.
     pub asks: BTreeMap<GroupName, Vec<AgencyRequest>>,
     /// Advice on starting the nodes, shown when none responds.
     pub remedy: &'static str,
 }
 
 impl NamespaceIndex {
+    /// Returns a lookup that translates nodeIDs and accounts into the names of Nodes and Agencies.
     pub const fn names(&self) -> Names<'_> {
         Names {
             nodes: &self.nodes,

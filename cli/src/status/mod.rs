@@ -1,10 +1,15 @@
-//! The one model of status: how a namespace is at one moment, for the terminal and for the web console.
+//! The state of a namespace at one moment, as the commands and the web console see it (ADR 0081).
 //!
-//! ```text
-//! Backend::observe ─▶ Observation ─▶ NamespaceStatus::of ─▶ NamespaceStatus ─▶ status, up, approvals, recover, pages
-//! this machine or     each node's      pure         ▲
-//! a cluster           althing_status                └ StatusClient adds the chains' state and the findings of doctor
-//! ```
+//! A status is built in these steps:
+//!
+//! 1. `Backend::observe` reads the namespace on this machine or on a cluster, and calls `althing_status` on each node.
+//!    The raw result is an `Observation` (module `observation`).
+//! 2. `StatusClient` (module `client`) adds the governance state of each group.
+//! 3. `NamespaceStatus::of` (module `build`) derives roles, live sealers and verdicts, without I/O. The resulting types
+//!    are in `model`, `approval`, `bridge`, `certificate`, `disk` and `object`.
+//! 4. If the caller uses `StatusClient::diagnose`, the findings of `doctor` are added.
+//!
+//! `render` formats the result as tables or as JSON.
 
 mod approval;
 mod bridge;

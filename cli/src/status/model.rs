@@ -1,4 +1,7 @@
-//! The values of a status. Those that are serialised are the output of `althing status -o json`.
+//! The types that describe the state of a namespace, its nodes and its groups. Their serialised form is the output of
+//! `status -o json`.
+//!
+//! A *local* (or *own*) node runs in this namespace, and an *external* node is run elsewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -25,224 +28,245 @@ use super::observation::{Gap, Listeners, NodeHealth, Platform, Unreachable};
 use crate::doctor::Finding;
 use crate::status::ObjectSummary;
 
-/// A namespace at one moment. It holds no time of its own, so two looks at a namespace at rest are equal.
+/// The state of a namespace's agencies, nodes, groups and bridges at one moment. It does not record when it was
+/// fetched, so two statuses of an idle namespace compare equal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceStatus {
     pub namespace: Namespace,
     pub platform: Platform,
     pub edition: Cryptography,
-    /// Ascending by name.
+    /// The local and external agencies, sorted by name.
     pub agencies: Vec<AgencyState>,
-    /// Own and external ones, ascending by name.
+    /// The local and external nodes, sorted by name.
     pub nodes: Vec<NodeState>,
-    /// Ascending by number.
+    /// The groups, sorted by id.
     pub groups: Vec<GroupState>,
-    /// Ascending by name.
+    /// The token bridges, sorted by name.
     pub bridges: Vec<BridgeState>,
-    /// The Kubernetes objects; empty on a machine.
+    /// The state of the namespace's Kubernetes objects. The list is empty if the namespace does not run on a cluster.
     pub objects: Vec<ObjectSummary>,
-    /// The one that ends first comes first.
+    /// The namespace's certificates, sorted by expiry, earliest first.
     pub certificates: Vec<Certificate>,
-    /// The changes that are open to a vote, by group.
+    /// The governance changes that are open to a vote, ordered by group.
     pub approvals: Vec<Approval>,
-    /// Problems before warnings. Only [`super::StatusClient::diagnose`] fills them in.
+    /// The findings of `doctor`, with problems before warnings. Only [`super::StatusClient::diagnose`] fills in this
+    /// list.
     pub findings: Vec<Finding>,
-    /// The parts that could not be read, apart from nodes that did not answer.
+    /// The information that is missing from this status because it could not be read. Unresponsive nodes are not listed
+    /// here.
     pub gaps: Vec<Gap>,
-    /// The names of nodeIDs and accounts, and the declared changes.
+    /// The mapping of names to nodeIDs and accounts, and the changes that the manifests declare.
     pub index: NamespaceIndex,
-    /// The declared objects; `None` on this machine if their folder cannot be read.
+    /// The namespace's manifests, or `None` if it runs on this machine and the folder of manifests cannot be read.
     pub manifests: Option<Arc<NamespaceManifests>>,
-    /// On this machine: the folder or file that `up` was given last.
+    /// The folder or file of manifests that was last passed to `althing up`. This is `None` on a cluster.
     pub source: Option<PathBuf>,
 }
 
+/// An agency (member organisation), with its governance account and its committee seats.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgencyState {
     pub name: AgencyName,
-    /// Whether its keys are in this namespace.
+    /// Whether the agency's keys are in this namespace.
     pub is_own: bool,
-    /// Whether this user can sign its votes.
+    /// Whether the current user can read the agency's governance key, and so sign its votes.
     pub may_sign: bool,
     pub account: Option<Address>,
-    /// Its weight in each committee in which it is known to have a seat.
+    /// The agency's voting weight in each group in whose committee it is known to have a seat.
     pub seats: BTreeMap<GroupId, u32>,
 }
 
+/// The state of a local or external node, including its role and health in each of its groups.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeState {
     pub namespace: Namespace,
     pub name: NodeName,
-    /// `None` for an external node whose manifest cannot be read.
+    /// The agency that runs the node, or `None` for an external node whose manifest cannot be read.
     pub agency: Option<AgencyName>,
-    /// `None` until its key is made.
+    /// The node's nodeID (its public key), or `None` if its key has not been generated yet.
     pub node_id: Option<NodeId>,
-    /// Whether it runs, or should run, in this namespace.
+    /// Whether the node runs, or should run, in this namespace.
     #[serde(skip)]
     pub is_own: bool,
     pub state: NodeHealth,
-    /// The reason why an own node gave no report.
+    /// Why the node could not be queried, if it belongs to this namespace and gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unreachable: Option<Unreachable>,
-    /// The body of `/readyz`, if the node runs and is not ready.
+    /// The reason that the node's `/readyz` endpoint gives, if the node is running but not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<String>,
-    /// The version of its program.
+    /// The software version that the node reports, or `None` if it gave no report.
     pub version: Option<String>,
-    /// The image that it runs or ran last; on this machine the digest of its program.
+    /// The container image that the node runs or last ran. For a process on this machine, this is the digest of its
+    /// executable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// On this machine, while it runs.
+    /// The node's process id, if it is running as a process on this machine.
     pub pid: Option<u32>,
-    /// The nodes that it is connected to; `None` without a report.
+    /// The peers that the node is connected to, or `None` if it gave no report. Serialised as a count.
     #[serde(serialize_with = "count_if_known")]
     pub peers: Option<BTreeSet<NodeId>>,
     pub certificate_not_after: Option<Timestamp>,
-    /// `None` unless it answers and its data grow.
+    /// The estimate of when the node's disk will be full, or `None` if the node did not respond or its data are not
+    /// growing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk: Option<super::DiskForecast>,
-    /// `None` unless it answers and encrypts its disk.
+    /// The state of the node's encryption at rest, or `None` if the node did not respond or does not encrypt its data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub encryption: Option<althing_types::encryption::EncryptionStatus>,
     #[serde(flatten)]
     pub listeners: Listeners,
-    /// The groups that it runs, should run, or is listed in; ascending by number.
+    /// The node's state in each group that it runs, should run or is a member of, sorted by group id.
     pub groups: Vec<MemberState>,
 }
 
-/// A node in a group.
+/// The role, progress and health of one node in one group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberState {
     pub group: GroupId,
-    /// `None` for a group without a manifest.
+    /// The name of the Group, or `None` if the group has no manifest.
     pub name: Option<GroupName>,
-    /// Whether the manifests give this own node the group's files.
+    /// Whether the node belongs to this namespace and the manifests configure it to run the group.
     pub declared: bool,
-    /// Its role on the chain.
+    /// The node's role according to the group's chain.
     pub role: ChainRole,
-    /// Its role by `spec.agreed.members`, else by `spec.genesis`; `None` without the Group's manifest.
+    /// The role that the Group's manifest gives the node, in `spec.agreed.members` or else in `spec.genesis`. This is
+    /// `None` if the manifest is unavailable.
     #[serde(skip)]
     pub declared_role: Option<Role>,
     pub health: MemberHealth,
-    /// Its last block; `None` unless it answers and has opened the ledger.
+    /// The height of the node's latest block, or `None` if the node did not respond or has not opened the ledger.
     pub height: Option<u64>,
     pub view: Option<u64>,
-    /// Blocks behind the highest that is known here.
+    /// The number of blocks by which the node is behind the highest known block, or `None` if its height is unknown or
+    /// it is not a member.
     pub lag: Option<u64>,
-    /// Whether the group has halted on this node. It still answers readers then, and does not vote.
+    /// Whether the group has halted on this node. The node then still serves reads, but does not vote.
     pub halted: bool,
-    /// Whether it seals and does not vote, because its votes may have been lost. It counts as down then.
+    /// Whether the node is a sealer that casts no consensus votes, because its record of earlier votes may have been
+    /// lost. Such a sealer counts as down.
     pub abstains: bool,
-    /// Whether transactions have waited here for half a minute without a block.
+    /// Whether the group is stalled on this node: transactions have waited for half a minute without a new block.
     pub stalled: bool,
-    /// Whether it holds two certified blocks of one height.
+    /// Whether the node has evidence of a fork: two different certified blocks at one height.
     pub forked: bool,
-    /// The database server with its ledger, if the node answers and has one.
+    /// The state of the external database that holds this ledger, if the node uses one and has responded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreStatus>,
-    /// None unless the node makes backups and runs the group.
+    /// The state of this ledger's backups, or `None` if the node makes no backups or does not run the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<althing_types::backup::BackupStatus>,
-    /// While it abstains: the ticket by which a recovery lets it vote.
+    /// The node's incarnation, reported while it abstains from consensus because it may have lost its votes. A recovery
+    /// document that lists this value lets the node vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ticket: Option<althing_types::B256>,
-    /// The oldest blocks that it has, if it lacks some or has a retention.
+    /// How far back the node's blocks and states reach. It is reported only if the node lacks old data or has a
+    /// retention limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub past: Option<althing_types::available_range::PastStatus>,
-    /// Its checkpoints, and the members that it knows to have all states; `None` unless it has opened the ledger.
+    /// The node's checkpoints, and the members that it knows to have all historical states. This is `None` unless the
+    /// node has opened the ledger.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryStatus>,
-    /// The node's own words, if the group is not ready there.
+    /// The node's explanation of why it is not ready in this group, if it is not.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
 
-/// A node's role by the newest block that is known here.
+/// A node's role in a group, according to the newest block that this namespace's nodes have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(into = "&'static str")]
 pub enum ChainRole {
     Sealer,
     Observer,
-    /// It runs the group, which has never listed it.
+    /// The node runs the group, but has not yet been admitted as a member.
     Joining,
-    /// It runs the group, which no longer lists it.
+    /// The node still runs the group, but has been removed from its members.
     Removed,
-    /// It is not listed, and does not answer for the group.
+    /// The node is not a member of the group, and does not report running it.
     Free,
     Unknown,
 }
 
-/// The gravest fact about one group on one node.
+/// The health of one node in one group. If several states apply, the most severe one is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(into = "&'static str")]
 pub enum MemberHealth {
-    /// By its own report or, for a sealer that cannot be asked, by that of an own node.
+    /// The node is in sync with the group. A sealer that cannot be queried also has this state if a local node reports
+    /// it as live.
     InSync,
     NotReady,
     Stalled,
     Abstains,
     Forked,
     Halted,
-    /// It has the ledger, and is neither sealer nor observer.
+    /// The node has the group's ledger, but is neither a sealer nor an observer.
     NotMember,
-    /// The node answers, and does not run the group.
+    /// The node responds, but does not run the group.
     NotRunning,
     Unknown,
 }
 
-/// A group, over all nodes that were asked.
+/// The state of a group, combined from the reports of all nodes that were queried.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupState {
     pub namespace: Namespace,
     pub id: GroupId,
-    /// `None` for a group without a manifest.
+    /// The name of the Group, or `None` if the group has no manifest.
     pub name: Option<GroupName>,
-    /// Whether the manifests give the group to any own node.
+    /// Whether the manifests configure any node of this namespace to run the group.
     pub declared: bool,
     pub protocol: Option<ConsensusKind>,
     pub verdict: Verdict,
-    /// Ascending, which is the order of the indexes in blocks.
+    /// The group's sealers, sorted by nodeID, which is the order in which blocks number them. Serialised as a count.
     #[serde(serialize_with = "count")]
     pub sealers: Vec<NodeId>,
     #[serde(skip)]
     pub observers: Vec<NodeId>,
-    /// The sealers that the best-connected own node sees connected and in sync; empty if no own node answers.
+    /// The sealers that are connected and in sync, according to the best-connected local node. The list is empty if no
+    /// local node responds.
     #[serde(rename = "liveSealers", serialize_with = "count")]
     pub live: Vec<NodeId>,
-    /// The sealers that can vote, at most. External ones count unless an own sealer shows that they are not live.
+    /// An upper bound on the number of sealers that can vote. External sealers are counted unless a local sealer
+    /// reports that they are not live.
     #[serde(skip)]
     pub possible_voters: usize,
     pub quorum: usize,
-    /// By the number of its sealers, whether they live or not.
+    /// The number of sealers that can be down without stopping the group. It is computed from the total number of
+    /// sealers, including those that are already down.
     pub faults_tolerated: usize,
     pub leader: Option<NodeId>,
     pub view: Option<u64>,
-    /// `None` if no own node answers for the group.
+    /// The greatest block height that a local node reports, or `None` if none reports on the group.
     pub height: Option<u64>,
-    /// `None` while the group has the protocol version of its genesis, or if no node gave the governance state.
+    /// The protocol version to which the group was upgraded by vote. This is `None` if the group still has the version
+    /// of its genesis, or if no node supplied the governance state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub raised: Option<RaisedVersion>,
-    /// Whether its status records that it has had an archive node.
+    /// Whether the Group's status records that the group has had an archive node.
     #[serde(skip)]
     pub had_archive_node: bool,
-    /// Whether an own node holds two certified blocks of one height.
+    /// Whether a local node has evidence of a fork: two different certified blocks at one height.
     pub forked: bool,
-    /// Whether a member at the newest block reports that transactions wait and no block is made.
+    /// Whether the group is stalled: a member that has the newest block reports that transactions are waiting and no
+    /// block is being produced.
     pub stalled: bool,
-    /// The own node to ask for chain data: the member with the most blocks. Never one that has left or is joining.
+    /// The local node to query for chain data: the member with the most blocks, preferring those that have not halted.
+    /// It is never a node that has left the group or is still joining.
     #[serde(skip)]
     pub source: Option<NodeName>,
-    /// On this machine: the address of a live member for Ethereum's clients.
+    /// A JSON-RPC URL at which Ethereum clients can reach the group through a running member. It is set only for nodes
+    /// on this machine.
     pub endpoint: Option<String>,
     #[serde(skip)]
     pub genesis: Option<Arc<Genesis>>,
-    /// The governance state; `None` if no node gave it.
+    /// The group's governance state, or `None` if no node supplied it.
     #[serde(skip)]
     pub chain: Option<ChainView>,
-    /// The permissions in force; empty in a group that never had any.
+    /// The access permissions that are in force in the group. The list is empty if none were ever set.
     #[serde(skip)]
     pub permissions: Vec<PermissionStatus>,
 }
@@ -252,7 +276,7 @@ pub struct GroupState {
 #[serde(rename_all = "camelCase")]
 pub struct RaisedVersion {
     pub protocol_version: u32,
-    /// The first block under it.
+    /// The height of the first block that uses this protocol version.
     pub from_block: u64,
 }
 
@@ -276,23 +300,25 @@ impl std::fmt::Display for RaisedVersion {
     }
 }
 
-/// Whether a group makes blocks, and whether it can afford a failure.
+/// The overall health of a group: whether it produces blocks, and whether it can tolerate another sealer failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Verdict {
-    /// More sealers than a quorum are live.
+    /// The group is healthy: more sealers are live than a quorum needs.
     Healthy,
-    /// Exactly a quorum is live.
+    /// Exactly a quorum of sealers is live, so one more failure stops the group.
     AtRisk,
-    /// Fewer are live, transactions wait without a block, or the group has forked.
+    /// The group is stalled: fewer than a quorum of sealers are live, transactions are waiting without a new block, or
+    /// the chain has forked.
     Stalled,
-    /// All of its own nodes are suspended.
+    /// All of the group's nodes in this namespace are suspended.
     Suspended,
     Unknown,
 }
 
 impl NamespaceStatus {
-    /// Returns whether all own nodes, bridge agents and objects are ready or suspended. What the user may not read does not count.
+    /// Returns whether all of this namespace's nodes, bridge agents and objects are ready or suspended. Anything that
+    /// the user is not permitted to read is ignored.
     pub fn is_healthy(&self) -> bool {
         self.own_nodes()
             .all(|it| it.state.is_as_declared() || it.state == NodeHealth::Unknown)
@@ -300,34 +326,39 @@ impl NamespaceStatus {
             && self.objects.iter().all(|it| it.state.is_ready())
     }
 
+    /// Returns the local or external node with this name, if there is one.
     pub fn node(&self, name: &str) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.name.as_str() == name)
     }
 
+    /// Returns the local or external node with this nodeID, if there is one.
     pub fn node_by_id(&self, id: &NodeId) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.node_id.as_ref() == Some(id))
     }
 
-    /// The name of a node, else the beginning of its nodeID.
+    /// Returns a node's name for display, or the first digits of its nodeID if the node is unknown.
     pub fn node_label(&self, id: &NodeId) -> String {
         self.node_by_id(id)
             .map_or_else(|| id.short(), |node| node.name.to_string())
     }
 
+    /// Returns the nodes that run, or should run, in this namespace.
     pub fn own_nodes(&self) -> impl Iterator<Item = &NodeState> {
         self.nodes.iter().filter(|node| node.is_own)
     }
 
+    /// Returns the group with this id, if the namespace knows it.
     pub fn group(&self, id: GroupId) -> Option<&GroupState> {
         self.groups.iter().find(|group| group.id == id)
     }
 
-    /// The nodes that run a group, should run it or are listed in it, each with its part.
+    /// Returns the local and external nodes that run a group, should run it or are members on its chain, each with its
+    /// state in that group.
     pub fn members(&self, id: GroupId) -> impl Iterator<Item = (&NodeState, &MemberState)> {
         self.nodes.iter().filter_map(move |node| Some((node, node.member(id)?)))
     }
 
-    /// Returns the names of a group's archive nodes that are running and connected to an own member.
+    /// Returns the names of a group's archive nodes that are running and connected to a member in this namespace.
     pub fn archive_nodes(&self, id: GroupId) -> Vec<String> {
         self.reported_members(id, |history| &history.archive_nodes)
     }
@@ -337,7 +368,8 @@ impl NamespaceStatus {
         self.reported_members(id, |history| &history.with_all_states)
     }
 
-    /// Merges one list of the own members' reports. A node that has left the group still lists itself, so its report is ignored.
+    /// Returns the sorted names of all nodes that appear in the selected `list` of any local member's report. A node
+    /// that has left the group still lists itself, so its report is ignored.
     fn reported_members(&self, id: GroupId, list: fn(&HistoryStatus) -> &Vec<NodeId>) -> Vec<String> {
         let members = self.members(id).filter(|(_, member)| !member.is_outside());
         let ids = members.filter_map(|(_, member)| member.history.as_ref()).flat_map(list);
@@ -345,7 +377,7 @@ impl NamespaceStatus {
         names.into_iter().collect()
     }
 
-    /// The own nodes that run a group or should.
+    /// Returns this namespace's nodes that run a group or are configured to, each with its state in that group.
     pub fn hosts(&self, id: GroupId) -> impl Iterator<Item = (&NodeState, &MemberState)> {
         self.members(id).filter(|(_, member)| member.is_hosted())
     }
@@ -357,18 +389,19 @@ impl NodeState {
         self.unreachable.as_ref().is_some_and(|it| !it.is_conclusive())
     }
 
+    /// Returns the node's state in the group `id`, or `None` if it has no part in that group.
     pub fn member(&self, id: GroupId) -> Option<&MemberState> {
         self.groups.iter().find(|member| member.group == id)
     }
 }
 
 impl MemberState {
-    /// Whether the node can vote on the next block, if it seals.
+    /// Returns whether the node is in a state to vote on the next block. Whether it is a sealer is not checked.
     pub const fn can_vote(&self) -> bool {
         self.height.is_some() && !self.halted && !self.abstains && !self.lacks_store()
     }
 
-    /// Returns whether its ledger has yet to reach its checkpoint.
+    /// Returns whether the node's ledger has yet to reach the height of its trusted checkpoint.
     pub fn is_below_checkpoint(&self) -> bool {
         self.history
             .as_ref()
@@ -376,7 +409,8 @@ impl MemberState {
             .is_some_and(|(history, height)| is_below_checkpoint(history, height))
     }
 
-    /// Whether its votes cannot be written, which halts the group only after a while.
+    /// Returns whether the node's external database is unusable. The node then cannot record its votes, although the
+    /// group halts only after a delay.
     pub const fn lacks_store(&self) -> bool {
         matches!(
             &self.store,
@@ -395,31 +429,32 @@ impl MemberState {
             .filter(|height| *height > 0)
     }
 
-    /// Whether the chain is known not to list the node.
+    /// Returns whether the node is known to be neither a sealer nor an observer on the group's chain.
     pub const fn is_outside(&self) -> bool {
         matches!(self.role, ChainRole::Joining | ChainRole::Removed | ChainRole::Free)
     }
 
-    /// Whether an own node runs the group or should.
+    /// Returns whether the node belongs to this namespace and either runs the group or is configured to.
     pub const fn is_hosted(&self) -> bool {
         self.declared || self.halted || self.height.is_some()
     }
 }
 
 impl GroupState {
-    /// Its name, else `group 7`.
+    /// Returns the group's name for display, or a text such as `group 7` if it has no name.
     pub fn label(&self) -> String {
         let number = || format!("group {}", self.id);
         self.name.as_ref().map_or_else(number, ToString::to_string)
     }
 
-    /// Whether it is known to have too few sealers that can vote.
+    /// Returns whether the group is known to have fewer than a quorum of sealers that can vote.
     pub const fn lacks_quorum(&self) -> bool {
         !self.sealers.is_empty() && self.possible_voters < self.quorum
     }
 }
 
 impl Verdict {
+    /// Returns the verdict as the status table shows it.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
@@ -460,7 +495,7 @@ impl From<MemberHealth> for &'static str {
     }
 }
 
-/// A consensus protocol as manifests write it.
+/// Returns the name of a consensus protocol as it is spelt in manifests.
 pub const fn protocol_name(protocol: ConsensusKind) -> &'static str {
     match protocol {
         ConsensusKind::Pbft => "PBFT",

@@ -1,4 +1,4 @@
-//! Summarises an object's conditions as a phase and a message. Pure.
+//! Summarises the status conditions of a Kubernetes object as one phase and a message. This module performs no I/O.
 
 use std::collections::BTreeSet;
 
@@ -10,29 +10,29 @@ use serde::Serialize;
 use crate::status::{Observation, Platform};
 use crate::terminal::paint::Style;
 
-/// The summary of an object's conditions.
+/// The overall state of a Kubernetes object, derived from its status conditions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Phase {
-    /// Its part is done.
+    /// The object is reconciled, and no condition shows a problem.
     Ready,
-    /// It is stopped on request.
+    /// The object's nodes have been stopped by `spec.suspend`.
     Suspended,
-    /// It is usable, but not in sync.
+    /// The object is usable, but the chain differs from its manifest, or its node has not caught up.
     NotInSync,
-    /// It is usable and in sync, and another condition says that this may end.
+    /// The object is usable and in sync, but a condition warns that it may not stay so.
     AtRisk,
-    /// It goes on by itself.
+    /// The operator is still working on the object, or is waiting for something that it needs.
     Reconciling,
-    /// A person is needed.
+    /// The object cannot make progress without manual intervention.
     Stalled,
-    /// No operator has looked at this generation of it.
+    /// No operator has reconciled the current generation of the object.
     NotSeen,
-    /// Something names it, and it is not there.
+    /// The object is referred to, but does not exist.
     Missing,
 }
 
 impl Phase {
-    /// For people.
+    /// Returns the name of the phase as it is shown to users.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Ready => "Ready",
@@ -46,7 +46,7 @@ impl Phase {
         }
     }
 
-    /// How it is painted.
+    /// Returns the terminal style in which the phase is printed.
     pub const fn style(self) -> Style {
         match self {
             Self::Ready => Style::Good,
@@ -57,26 +57,27 @@ impl Phase {
     }
 }
 
-/// A phase, with the details of the condition that decides it.
+/// An object's overall state, with the reason, message and time of the status condition that determines it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectState {
     pub state: Phase,
-    /// Why, for scripts: the reason of the condition.
+    /// The machine-readable reason of the condition that determines the state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Why, for people.
+    /// The human-readable explanation of the state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<jiff::Timestamp>,
-    /// The messages of less severe conditions with other reasons. One of them may block the remedy.
+    /// The messages of the object's less severe unhealthy conditions, one for each distinct reason. They matter because
+    /// such a condition may block the fix for the main problem.
     #[serde(skip)]
     pub further: Vec<String>,
 }
 
 impl ObjectState {
-    /// An object that something names and that is not there.
+    /// Creates the state of an object that is referred to but does not exist.
     pub fn missing(message: String) -> Self {
         Self {
             message: Some(message),
@@ -84,7 +85,7 @@ impl ObjectState {
         }
     }
 
-    /// An object whose only problem is this condition.
+    /// Creates the `AtRisk` state of an object whose only problem is `condition`.
     pub fn at_risk(condition: althing_operator::status::Condition) -> Self {
         Self {
             reason: Some(condition.reason.as_str().to_owned()),
@@ -114,13 +115,14 @@ impl ObjectState {
         }
     }
 
-    /// Whether the object is as it should be.
+    /// Returns whether the object needs no attention, because it is ready or deliberately suspended.
     pub fn is_ready(&self) -> bool {
         matches!(self.state, Phase::Ready | Phase::Suspended)
     }
 }
 
-/// The conditions that mean a problem, the most severe first.
+/// The status conditions that indicate a problem, the most severe first. Each entry holds the condition's type, its
+/// unhealthy status, and the resulting phase.
 const PROBLEMS: [(&str, &str, Phase); 10] = [
     ("Forked", "True", Phase::Stalled),
     ("Stalled", "True", Phase::Stalled),
@@ -134,7 +136,8 @@ const PROBLEMS: [(&str, &str, Phase); 10] = [
     ("CertificatesValid", "False", Phase::Reconciling),
 ];
 
-/// Summarises the conditions of an object with a spec at `generation`.
+/// Summarises an object's status conditions by the most severe one. `generation` is that of the object's spec, and
+/// `observed` is the one that the operator last reconciled. If `observed` is older, the phase is `NotSeen`.
 pub fn object_state(generation: Option<i64>, observed: Option<i64>, conditions: &[Condition]) -> ObjectState {
     let of_kind = |kind: &str| conditions.iter().find(|found| found.type_ == kind);
     let Some(ready) = of_kind("Ready").filter(|_| observed >= generation) else {
@@ -178,7 +181,7 @@ pub fn object_state(generation: Option<i64>, observed: Option<i64>, conditions: 
 #[serde(rename_all = "camelCase")]
 pub struct ObjectSummary {
     pub namespace: Namespace,
-    /// Serialised as `Kind/name`.
+    /// The object's kind and name, serialised as `Kind/name`.
     #[serde(serialize_with = "kind_and_name")]
     pub object: ObjectRef,
     #[serde(flatten)]

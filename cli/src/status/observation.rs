@@ -1,4 +1,4 @@
-//! The input of a status: everything that a backend read, before any conclusion.
+//! The raw data that a backend reads from a namespace and its nodes, from which a `NamespaceStatus` is derived.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -18,7 +18,7 @@ use serde::Serialize;
 use super::index::NamespaceIndex;
 use crate::metrics::{Sample, named};
 
-/// The place where a namespace runs.
+/// Where a namespace's nodes run: as processes on this machine, or as pods on a Kubernetes cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Platform {
     Machine,
@@ -34,7 +34,7 @@ impl Platform {
         }
     }
 
-    /// The beginning of the commands for it.
+    /// Returns the name of the command-line program for this platform, for use in suggested commands.
     pub const fn program(self) -> &'static str {
         match self {
             Self::Machine => "althing",
@@ -43,32 +43,34 @@ impl Platform {
     }
 }
 
-/// One namespace, as a backend read it.
+/// The raw data that a backend has read from one namespace: its manifests, their recorded statuses, and the responses
+/// of its nodes and bridge agents.
 #[derive(Clone, Debug)]
 pub struct Observation {
     pub platform: Platform,
     pub edition: Cryptography,
     pub index: NamespaceIndex,
     pub manifests: Option<Arc<NamespaceManifests>>,
-    /// The folder or file of the manifests, on this machine.
+    /// The folder or file that the manifests were read from. This is `None` on a cluster.
     pub source: Option<PathBuf>,
-    /// The statuses that the operator, or `up`, wrote last.
+    /// The status of each object, as last recorded by the operator or by `althing up`.
     pub statuses: Vec<ObjectStatus>,
     pub groups: BTreeMap<GroupId, KnownGroup>,
     pub nodes: BTreeMap<NodeName, OwnNode>,
-    /// One for each of `nodes`.
+    /// The result of querying each node in `nodes`.
     pub answers: Answers,
     pub agents: Agents,
-    /// The certificates that no status holds: kind, owner and PEM.
+    /// The certificates that are not part of any object's status. Each entry holds the kind, the owner's name and the
+    /// PEM text.
     pub certificates: Vec<(IdentityKind, String, String)>,
     /// The agencies whose governance key this user can read.
     pub signers: BTreeSet<AgencyName>,
     pub gaps: Vec<Gap>,
-    /// The governance state of the groups. A backend leaves it to [`super::StatusClient`].
+    /// The governance state of each group. A backend leaves this map empty, and [`super::StatusClient`] fills it in.
     pub chains: BTreeMap<GroupId, ChainView>,
 }
 
-/// A group, as far as it is known without asking a node.
+/// What is known about a group without querying a node: its name, consensus protocol and genesis.
 #[derive(Clone, Debug, Default)]
 pub struct KnownGroup {
     pub name: Option<GroupName>,
@@ -76,42 +78,44 @@ pub struct KnownGroup {
     pub genesis: Option<Arc<Genesis>>,
 }
 
-/// An own node, as its process or its pod shows it.
+/// What the process or pod of one of this namespace's nodes shows about that node.
 #[derive(Clone, Debug)]
 pub struct OwnNode {
     pub agency: Option<AgencyName>,
     pub state: NodeHealth,
-    /// The body of `/readyz`, if the node runs and is not ready.
+    /// The reason that the node's `/readyz` endpoint gives, if the node is running but not ready.
     pub not_ready: Option<String>,
     pub pid: Option<u32>,
     pub listeners: Listeners,
-    /// The groups that the manifests give it.
+    /// The groups that the manifests assign to the node.
     pub groups: BTreeSet<GroupId>,
 }
 
-/// The addresses of a node, as far as they are known and usable from here.
+/// The addresses that a node listens on. An address is `None` if it is unknown or cannot be used from this machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Listeners {
-    /// `host:port`.
+    /// The node's peer-to-peer address, as `host:port`.
     pub p2p: Option<String>,
-    /// A URL.
+    /// The URL of the node's JSON-RPC listener.
     pub rpc: Option<String>,
-    /// A URL.
+    /// The URL of the node's metrics listener.
     pub metrics: Option<String>,
 }
 
-/// The answers of a namespace's own nodes.
+/// The results of querying a namespace's nodes, by node name.
 pub type Answers = BTreeMap<NodeName, Answer>;
 
-/// One node's answer.
+/// The result of querying one node: its status report, or the reason why there is none, and its metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
     pub report: Result<NodeStatus, Unreachable>,
-    /// Its metrics. They come from another port, which may answer alone.
+    /// The node's metrics. They are served on a separate port, so they may be available even if the status report is
+    /// not.
     pub samples: Vec<Sample>,
 }
 
 impl Answer {
+    /// Creates the result for a node that supplied neither a status report nor metrics.
     pub const fn silent(unreachable: Unreachable) -> Self {
         Self {
             report: Err(unreachable),
@@ -119,7 +123,7 @@ impl Answer {
         }
     }
 
-    /// The value of a group's gauge; 0 if the node has none.
+    /// Returns the value of the node's gauge `name` for `group`, or 0 if the node reported no such gauge.
     pub fn gauge(&self, name: &str, group: GroupId) -> f64 {
         let mut all = named(&self.samples, name);
         let found = all.find(|sample| sample.label("group").parse() == Ok(group.get()));
@@ -127,83 +131,86 @@ impl Answer {
     }
 }
 
-/// The reason why there is no report of a node, with the details in words.
+/// The reason why a node or a bridge agent could not be queried. Each variant holds a message with the details.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase", tag = "kind", content = "message")]
 pub enum Unreachable {
-    /// It has no process or pod that runs.
+    /// The node or agent has no running process or pod.
     Stopped(String),
-    /// It runs and does not respond.
+    /// The node or agent is running, but does not respond.
     NoAnswer(String),
-    /// The API server opened no tunnel, so the node itself may be healthy.
+    /// The Kubernetes API server did not open a port-forward to the pod, so the node itself may be healthy.
     NoTunnel(String),
-    /// This user may not open a tunnel.
+    /// The user is not permitted to open a port-forward to the pod.
     Forbidden(String),
 }
 
 impl Unreachable {
+    /// Returns the message that describes why the query failed.
     pub fn message(&self) -> &str {
         let (Self::Stopped(message) | Self::NoAnswer(message) | Self::NoTunnel(message) | Self::Forbidden(message)) =
             self;
         message
     }
 
-    /// Whether it proves that something is wrong with the node.
+    /// Returns whether the failure shows that the node itself has a problem, as opposed to the user's access to it.
     pub const fn is_conclusive(&self) -> bool {
         matches!(self, Self::Stopped(_) | Self::NoAnswer(_))
     }
 }
 
-/// A part of a status that could not be read.
+/// Information that is missing from a namespace's status, with the reason why it could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Gap {
-    /// Heights, links, chain data and votes need it.
+    /// The user is not permitted to port-forward to pods, so heights, peer connections, chain data and votes are
+    /// unavailable.
     #[error("nodes are asked by port-forward, and you may not get and create pods/portforward here")]
     PortForward,
-    /// The agency cannot vote through this user.
+    /// The user is not permitted to read the Secret with an agency's governance key, and so cannot vote as that agency.
     #[error("to vote as {agency} you must be allowed to get the Secret {secret}")]
     GovernanceKey { agency: AgencyName, secret: String },
-    /// The certificates of applications, administrators and listeners are missing.
+    /// The user is not permitted to read the Secrets that hold the certificates of applications, administrators and
+    /// listeners.
     #[error("the certificates of clients and listeners are in Secrets that you may not get")]
     CertificateSecrets,
-    /// Declared roles and changes are missing.
+    /// The manifests cannot be read, so the roles and changes that they declare are unknown.
     #[error("the manifests cannot be read: {0}")]
     Manifests(String),
-    /// An entry of `spec.agreed` names something unknown.
+    /// An entry in a Group's `spec.agreed` refers to something unknown, such as a node without a nodeID.
     #[error("group {group}: {why}")]
     Entry { group: GroupName, why: String },
-    /// A node runs the group, and gave no governance state.
+    /// At least one node runs the group, but none supplied its governance state.
     #[error("the state of group {group} cannot be read: {why}")]
     Chain { group: GroupId, why: String },
-    /// Another read has failed.
+    /// A read failed for a reason that no other variant covers. The text describes the failure.
     #[error("{0}")]
     Other(String),
 }
 
 impl Observation {
-    /// The status written last of an object.
+    /// Returns the last recorded status of `object`, if it has one.
     pub fn status(&self, object: &ObjectRef) -> Option<&ObjectStatus> {
         self.statuses.iter().find(|status| status.object == *object)
     }
 }
 
-/// The state of a node's process, as far as it is known here.
+/// The overall state of a node, as far as it can be seen from this namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum NodeHealth {
-    /// An own node that is in sync and connected.
+    /// The node runs in this namespace, and is in sync and connected.
     Ready,
-    /// An own node that runs and is not ready.
+    /// The node runs in this namespace, but is not ready.
     Running,
-    /// An own node without a process.
+    /// The node belongs to this namespace, but has no running process or pod.
     Stopped,
-    /// An own node that has stopped because a manifest says so.
+    /// The node belongs to this namespace, and was stopped by `spec.suspend` in a manifest.
     Suspended,
-    /// An external node that an own one is connected to.
+    /// The node is run elsewhere, and a node of this namespace is connected to it.
     Connected,
-    /// An external node that none of the answering own nodes is connected to.
+    /// The node is run elsewhere, and none of this namespace's responding nodes is connected to it.
     Unreached,
-    /// There is no report that could tell.
+    /// No information about the node's state is available.
     Unknown,
 }
 
@@ -213,11 +220,12 @@ impl NodeHealth {
         matches!(self, Self::Ready | Self::Running)
     }
 
-    /// Whether an own node is as its manifests ask.
+    /// Returns whether a local node is in the state that its manifests ask for: either ready or suspended.
     pub const fn is_as_declared(self) -> bool {
         matches!(self, Self::Ready | Self::Suspended)
     }
 
+    /// Returns the state as the status table shows it.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Ready => "ready",
@@ -231,13 +239,13 @@ impl NodeHealth {
     }
 }
 
-/// The own agents of a namespace that run or should.
+/// The bridge agents that run, or should run, in a namespace, by name.
 pub type Agents = BTreeMap<AgentName, OwnAgent>;
 
-/// An own agent, and its answer.
+/// The result of querying one of this namespace's bridge agents, and the location of its log.
 #[derive(Clone, Debug)]
 pub struct OwnAgent {
-    /// On this machine: the file with its output.
+    /// The path of the agent's log file. This is `None` on a cluster.
     pub log: Option<PathBuf>,
     pub report: Result<Status, Unreachable>,
 }

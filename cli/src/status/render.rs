@@ -18,7 +18,7 @@ use crate::terminal::paint::{Painter, Style};
 use crate::terminal::table::{Table, or_dash};
 use crate::terminal::wrap::{COLUMNS, wrap};
 
-/// The output of `-o json`.
+/// The JSON document that `status -o json` prints.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Report<'a> {
@@ -37,7 +37,7 @@ struct Report<'a> {
     unknown: Vec<String>,
 }
 
-/// A permission in force in a group.
+/// An access permission that is in force in a group, with the namespace and the group's name for display.
 #[derive(Serialize)]
 struct Permission<'a> {
     namespace: &'a Namespace,
@@ -51,7 +51,7 @@ pub fn own_nodes(statuses: &[NamespaceStatus]) -> impl Iterator<Item = &NodeStat
     statuses.iter().flat_map(NamespaceStatus::own_nodes)
 }
 
-/// The groups that own nodes run or should.
+/// Returns the groups that local nodes run or should run, each with the status of its namespace.
 fn groups(statuses: &[NamespaceStatus]) -> impl Iterator<Item = (&NamespaceStatus, &GroupState)> {
     let all = statuses
         .iter()
@@ -107,14 +107,15 @@ pub fn tables(statuses: &[NamespaceStatus], is_wide: bool, paint: Painter) -> St
         .join("\n")
 }
 
-/// The bridges with their verdicts; empty without any.
+/// Formats the table of token bridges and their health. Returns an empty string if there are no bridges.
 pub fn bridges(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let all = statuses.iter().flat_map(|status| &status.bridges);
     let named = all.map(|it| (qualified(statuses, &it.namespace, it.name.as_str()), it));
     bridge_table::text(named, width, paint)
 }
 
-/// Without `is_wide` it is empty unless an upgrade is under way, or has stopped.
+/// Builds the table that shows which nodes run which image or executable. Unless `is_wide`, it is empty while all nodes
+/// run the same one, so it appears only during an unfinished upgrade.
 fn program_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
     let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for node in own_nodes(statuses).filter(|node| node.state.is_running()) {
@@ -134,7 +135,8 @@ fn program_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
     table
 }
 
-/// For each own node, how it joins, how long its disk lasts and which blocks it lacks; empty if there is nothing to say.
+/// Formats the notes about each local node: why it is not ready, how long its disk will last, when it was backed up,
+/// and which old data it lacks. Returns an empty string if there are no notes.
 fn space_lines(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let notes = statuses.iter().flat_map(|status| {
         let named = move |(node, style, text): (&NodeState, Style, String)| {
@@ -159,7 +161,8 @@ fn unready_notes(status: &NamespaceStatus) -> impl Iterator<Item = (&NodeState, 
     })
 }
 
-/// Says from which block a node has states, and which members have the older ones; `None` if the node has them all.
+/// Returns a note that gives the oldest block whose state a node has, and the members that have the older states.
+/// Returns `None` if the node has all states.
 fn states_note(status: &NamespaceStatus, member: &crate::status::MemberState) -> Option<String> {
     let first = member.states_from()?;
     let others = match status.nodes_with_all_states(member.group).as_slice() {
@@ -172,7 +175,8 @@ fn states_note(status: &NamespaceStatus, member: &crate::status::MemberState) ->
     ))
 }
 
-/// The sentences of both programs' status about disks, backups, old blocks and old states.
+/// Returns the notes that `status` prints about disks, backups, old blocks and old states, each with its node and its
+/// terminal style.
 fn space_notes(status: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
     let mut notes = Vec::new();
     for node in status.own_nodes() {
@@ -218,7 +222,8 @@ fn space_notes(status: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
     notes
 }
 
-/// Returns the nodes that are run elsewhere. A stopped node that is not an own one yet is only waiting for its first start.
+/// Returns the nodes that are run outside these namespaces. A local node that awaits its first start is not marked
+/// `is_own` yet, and is excluded by its state `Stopped`.
 fn external_nodes(statuses: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
     let nodes = statuses.iter().flat_map(|it| &it.nodes);
     nodes.filter(|it| !it.is_own && it.state != NodeHealth::Stopped)
@@ -352,7 +357,7 @@ fn permission_table(statuses: &[NamespaceStatus]) -> Table {
     table
 }
 
-/// A permission's entries on one line.
+/// Formats the allow list of a permission as a comma-separated line, or as "nobody" if the list is empty.
 pub(crate) fn allowed(status: &PermissionStatus) -> String {
     match status.allow.as_slice() {
         [] => "nobody".to_owned(),
@@ -405,7 +410,8 @@ fn node_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
     table
 }
 
-/// The gravest fact about a node in one of its groups.
+/// Returns the text and style of the STATE column for a node in one of its groups. The most severe state that applies
+/// is shown.
 fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, Style) {
     match (member.map(|member| member.health), node.state) {
         (Some(health @ (MemberHealth::Forked | MemberHealth::Halted | MemberHealth::Stalled)), _) => {
@@ -423,7 +429,8 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
     }
 }
 
-/// The groups with their verdicts, and their addresses for clients.
+/// Formats the table of groups and their health, followed by notes on protocol versions and archive nodes, and by the
+/// groups' Ethereum endpoints.
 pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
     let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
@@ -473,7 +480,7 @@ const fn verdict_style(verdict: Verdict) -> Style {
     }
 }
 
-/// The namespace is shown only if there are several.
+/// Returns `name` for display, prefixed with `namespace/` if the output covers more than one namespace.
 fn qualified(statuses: &[NamespaceStatus], namespace: &Namespace, name: &str) -> String {
     let mut shown = statuses
         .iter()

@@ -1,4 +1,4 @@
-//! Casts or withdraws one vote, and follows it into a block. Nothing is printed.
+//! Casts or withdraws a governance vote, and waits until the chain has recorded it. This module prints nothing.
 
 use std::time::{Duration, Instant};
 
@@ -12,22 +12,23 @@ use serde::Serialize;
 
 use crate::status::{Approval, NamespaceStatus, StatusClient};
 
-/// How long a vote may take to be seen on the chain.
+/// How long to wait for a submitted vote to appear on the chain.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause between two polls.
+/// The pause between two queries of a group's state while waiting for a quorum or for a vote to be recorded.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The result of a vote, or of its withdrawal, on the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "outcome", rename_all = "camelCase")]
 pub enum Outcome {
-    /// The change has this weight of votes now, and needs more.
+    /// The vote or withdrawal was recorded, but the change has not passed. `votes` is the committee weight now in
+    /// favour, and `needed` is the weight required.
     Recorded {
         votes: u64,
         needed: u64,
     },
     Passed,
-    /// Another change of the same subject passed first.
+    /// A different change to the same node, seat or setting passed first.
     Overtaken,
 }
 
@@ -43,7 +44,12 @@ impl Outcome {
     }
 }
 
-/// The transaction of a vote, or of its withdrawal, as of this status. Fails if the agency cannot make it, or the group could not record it.
+/// Builds the unsigned transaction with which `agency` casts or withdraws its vote on a change.
+///
+/// # Errors
+///
+/// Fails if the group's state or genesis is unknown, if the agency is not local, has no committee seat or has no vote
+/// to withdraw, or if the group lacks the quorum to record the transaction.
 pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
     let name = &approval.group;
     let program = status.platform.program();
@@ -61,7 +67,8 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, w
         view.governance.may_decide(&account),
         "{agency} has no seat in group {name}"
     );
-    // It would wait in a pool, and count at some later time that the voter did not choose.
+    // Without a quorum the vote would wait in a transaction pool, and count at some later time that the voter did not
+    // choose.
     ensure!(
         !group.lacks_quorum(),
         "group {name} makes no blocks: {} of its {} sealers are live, and {} are needed. The vote was not sent; {program} doctor says why",
@@ -95,7 +102,12 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, w
     })
 }
 
-/// Submits [`act`], and waits until the chain shows it, for 30 s at most.
+/// Casts or withdraws the vote of `agency` on a change, and waits until the chain shows the result.
+///
+/// # Errors
+///
+/// Fails if [`act`] cannot build the transaction, if it cannot be signed and submitted, or if no result appears within
+/// 30 seconds.
 pub async fn cast(
     client: &StatusClient,
     status: &NamespaceStatus,
@@ -136,7 +148,8 @@ pub async fn cast(
     }
 }
 
-/// The result that a state shows of an account's vote or withdrawal; `None` while it shows none.
+/// Returns the result of an account's vote on `ballot`, or of its withdrawal, according to the governance `state`.
+/// Returns `None` if the state does not reflect it yet.
 pub fn outcome(state: &Governance, ballot: &Ballot, account: &Address, withdraw: bool) -> Option<Outcome> {
     let subject = ballot.request.subject();
     let to = ballot.request.to();

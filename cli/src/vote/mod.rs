@@ -17,9 +17,10 @@ use crate::terminal::paint::Painter;
 
 pub use cast::{Outcome, act, cast, outcome};
 
-/// The fewest letters that name a change.
+/// The minimum number of hex digits of a change's id that the user must give to select that change.
 const ID_LETTERS_MIN: usize = 6;
-/// How long a vote waits for a quorum before it is given up: nodes that have just started need a moment to see each other.
+/// How long `vote` waits for the group to have a quorum before it gives up. Nodes that have just started need a moment
+/// to connect to each other.
 const QUORUM_WAIT: Duration = Duration::from_secs(10);
 
 /// Arguments of `vote`.
@@ -35,7 +36,7 @@ pub struct VoteArgs {
     withdraw: bool,
 }
 
-/// Lists the open changes; false if no node gives the state of a chain.
+/// Prints the changes that are open to a vote. Returns false if no group's governance state could be read.
 pub async fn show(client: &StatusClient, format: Format) -> anyhow::Result<bool> {
     let status = client.fetch().await?;
     let read = warn_of_gaps(&status);
@@ -52,7 +53,8 @@ pub async fn show(client: &StatusClient, format: Format) -> anyhow::Result<bool>
     Ok(read > 0)
 }
 
-/// Says what could not be read, and returns the number of groups whose state could.
+/// Prints a warning for each part of `status` that could not be read. Returns the number of groups whose governance
+/// state is available.
 fn warn_of_gaps(status: &NamespaceStatus) -> usize {
     for gap in &status.gaps {
         output::line_to_stderr(&format!("althing: {gap}"));
@@ -67,7 +69,12 @@ fn warn_of_gaps(status: &NamespaceStatus) -> usize {
     read
 }
 
-/// Submits a vote, waits until it is committed, and prints the result.
+/// Submits a vote, waits until it is committed, and prints the result. Returns false if no group's governance state
+/// could be read.
+///
+/// # Errors
+///
+/// Fails if the arguments do not identify exactly one change and one agency, or if the vote is not committed.
 pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
     let mut status = client.fetch().await?;
     if warn_of_gaps(&status) == 0 {
@@ -103,7 +110,8 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
     Ok(true)
 }
 
-/// The change whose identity begins so.
+/// Finds the open change whose id begins with `text`. Fails if the prefix is too short or does not match exactly one
+/// change.
 fn find<'a>(status: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approval> {
     let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
     ensure!(
@@ -125,7 +133,8 @@ fn find<'a>(status: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Appro
     Ok(first)
 }
 
-/// The agency that is asked for, or the only one that can.
+/// Returns the agency to vote as: the one given with `--as`, or else the only local agency that can cast or withdraw
+/// this vote.
 fn select_voter(status: &NamespaceStatus, approval: &Approval, args: &VoteArgs) -> anyhow::Result<AgencyName> {
     let listed =
         |names: &mut dyn Iterator<Item = &AgencyName>| names.map(AgencyName::as_str).collect::<Vec<_>>().join(", ");

@@ -1,4 +1,4 @@
-//! The changes open to a vote, as text of at most 80 columns. Pure.
+//! Formats the changes that are open to a vote for `approvals`, in lines of at most 80 columns.
 
 use althing_governance::ChangeRequest;
 use althing_operator::governance::short;
@@ -7,10 +7,11 @@ use crate::status::{Approval, NamespaceStatus};
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{COLUMNS, field};
 
-/// Letters of an account; a longer subject is a nodeID.
+/// The length of an account address in hex, including `0x`. If the subject of a change is longer, it is a nodeID and is
+/// abbreviated.
 const SUBJECT_LETTERS: usize = 42;
 
-/// One block for each change, an empty line between two.
+/// Formats each change that is open to a vote as a paragraph, with blank lines between them.
 pub(super) fn text(status: &NamespaceStatus, paint: Painter) -> String {
     let blocks = status
         .approvals
