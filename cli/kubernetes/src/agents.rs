@@ -1,4 +1,5 @@
-//! Asks the own agents of bridges for their status, which needs neither a certificate nor a Secret.
+//! Fetches the status of a namespace's bridge agents by port-forward. This needs neither a certificate nor access to a
+//! Secret.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use crate::reports::{self, within};
 use crate::snapshot::NamespaceSnapshot;
 use crate::tunnels::{Tunnels, no_answer};
 
-/// All at the same time. A missing pod opens no tunnel, and the status then takes the operator's word.
+/// Queries the namespace's agents of all deployed bridges concurrently, allowing each the time `patience`. If an
+/// agent's pod is missing, its port-forward fails, and the status falls back on what the operator has recorded.
 pub(crate) async fn fetch(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patience: Duration) -> Agents {
     let manifests = &snapshot.manifests;
     let mut requests = vec![];

@@ -1,4 +1,6 @@
-//! Access to a namespace of a cluster: to nodes by port-forward, and to keys through their Secrets, which are read on demand.
+//! The implementation of `Backend` for a namespace of a Kubernetes cluster.
+//!
+//! Nodes are reached by port-forward, and keys are read from their Secrets when they are needed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -37,25 +39,28 @@ use crate::target::{Scope, Target};
 use crate::tunnels::{Endpoint, Tunnels, exchange, no_answer};
 use crate::{doctor, exec};
 
-/// How long a node may take to answer a page.
+/// How long a node may take to respond to a request of the web console.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long the listed objects are used for further looks.
+/// How long the cached list of the namespace's objects is reused before it is fetched again.
 const SNAPSHOT_AGE_MAX: Duration = Duration::from_secs(2);
-/// The same for rights and for certificates in Secrets.
+/// How long the web console caches the user's permissions and the certificates read from Secrets.
 const EXTRAS_AGE_MAX: Duration = Duration::from_secs(60);
 
 /// What a backend is used for, which determines what it reads and how long it waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// `status` and `doctor`, which read the contents of no Secret, and do without ConfigMaps that the user may not read.
+    /// The backend serves `status` or `doctor`. It never reads the contents of a Secret, and ignores ConfigMaps that
+    /// the user may not read.
     Inspection,
-    /// Any other command.
+    /// The backend serves a command other than `status`, `doctor` or `web`, and reads Secrets as needed.
     Command,
-    /// The web console, which waits less than a command, and also shows certificates and the user's permissions.
+    /// The backend serves the web console. It uses a shorter timeout than a command, and also reads certificates and
+    /// the user's permissions.
     Web,
 }
 
-/// A namespace of a cluster.
+/// The backend through which commands access one namespace of a Kubernetes cluster. It caches the namespace's objects
+/// and keeps port-forwards open.
 pub(crate) struct ClusterBackend {
     client: Client,
     namespace: Namespace,
@@ -63,7 +68,7 @@ pub(crate) struct ClusterBackend {
     tunnels: Tunnels,
     snapshot: Mutex<(Instant, Arc<NamespaceSnapshot>)>,
     extras: Mutex<Option<(Instant, Extras)>>,
-    /// By the hash in the Group's status.
+    /// The cache of parsed genesis documents, keyed by the genesis hash in each Group's status.
     genesis: Mutex<BTreeMap<B256, Arc<Genesis>>>,
 }
 
@@ -85,7 +90,8 @@ impl ClusterBackend {
         }
     }
 
-    /// Reads the namespace that the flags select. Fails if it has no objects.
+    /// Connects to the cluster and reads the namespace that `target` selects. Fails if the namespace has no Althing
+    /// objects.
     pub(crate) async fn connect(target: &Target, purpose: Purpose) -> anyhow::Result<Self> {
         let (client, namespace) = target.connect_to_one().await?;
         let snapshot = read_one(&client, &Scope::Namespace(namespace.to_string())).await?;
@@ -97,12 +103,12 @@ impl ClusterBackend {
         *lock(&self.snapshot) = (Instant::now(), Arc::new(snapshot));
     }
 
-    /// The objects as they were read last.
+    /// Returns the cached objects of the namespace, without contacting the API server.
     pub(crate) fn snapshot(&self) -> Arc<NamespaceSnapshot> {
         Arc::clone(&lock(&self.snapshot).1)
     }
 
-    /// The own nodes whose pods run, with their RPC ports.
+    /// Returns the RPC port of each node in the namespace whose pod is running.
     fn running(&self) -> BTreeMap<NodeName, u16> {
         let snapshot = self.snapshot();
         let all = reports::endpoints(&snapshot).into_iter();
@@ -110,12 +116,12 @@ impl ClusterBackend {
         running.map(|(node, endpoint)| (node, endpoint.ports.rpc)).collect()
     }
 
-    /// Its name.
+    /// Returns the name of the backend's namespace.
     pub(crate) fn namespace(&self) -> &str {
         self.namespace.as_str()
     }
 
-    /// Its objects of a kind.
+    /// Returns an API client for the objects of kind `K` in the backend's namespace.
     pub(crate) fn api<K>(&self) -> Api<K>
     where
         K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
@@ -123,7 +129,7 @@ impl ClusterBackend {
         Api::namespaced(self.client.clone(), self.namespace())
     }
 
-    /// One of its Secrets.
+    /// Reads the Secret `name` from the backend's namespace.
     pub(crate) async fn secret(&self, name: &str) -> anyhow::Result<Secret> {
         let found = self.api::<Secret>().get(name).await;
         found.map_err(|error| {
@@ -140,7 +146,7 @@ impl ClusterBackend {
         secrets::private_key(identity, &secret).map_err(|error| anyhow!(error))
     }
 
-    /// A text of the Secret with the certificate of an identity.
+    /// Reads the entry `file` from the Secret that holds the certificate of `identity`.
     async fn certificate_file(&self, identity: &Identity, file: &str) -> anyhow::Result<String> {
         let name = names::certificate_secret(identity).with_context(|| format!("{identity} has no certificate"))?;
         let files = secrets::texts(&self.secret(&name).await?);
@@ -205,8 +211,9 @@ impl ClusterBackend {
         parse_canonical(document.as_bytes()).with_context(|| format!("ConfigMap {name}"))
     }
 
-    /// Sends a request without a client certificate, and again as an administrator if the node restricts its clients. Most users may not
-    /// read that key.
+    /// Sends a JSON-RPC request to a node without a client certificate, because most users may not read the
+    /// administrator's key. If the node refuses that client, the request is repeated as an administrator, except for
+    /// `Purpose::Inspection`.
     async fn ask(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         let answer = self.exchange(node, Endpoint::Rpc, path, request).await?;
         if !is_restricted(&answer) || self.purpose == Purpose::Inspection {
@@ -229,7 +236,8 @@ impl ClusterBackend {
         parse(node, within(self.patience(), sent).await)
     }
 
-    /// Asks a node as an administrator of its agency. The connection is new, so that the request is never sent twice.
+    /// Sends a JSON-RPC request to a node as an administrator of its agency. It uses a new connection, so that no retry
+    /// can deliver the request twice.
     async fn administer(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         let sent = Box::pin(async {
             let mut connection = self.connect_rpc(node, Endpoint::RpcAsAdmin, ADMIN_TIMEOUT).await?;
@@ -427,7 +435,8 @@ fn parse(node: &NodeName, answer: Result<String, Unreachable>) -> anyhow::Result
     serde_json::from_str(&text).with_context(|| format!("read the answer of Node {node}"))
 }
 
-/// The roots of a node's listener by the statuses, for a user who may read no Secret.
+/// Returns the PEM root certificates that verify a node's RPC listener, from the status of its Agency or Consortium.
+/// This is the fallback for a user who may not read Secrets.
 fn published_trust(manifests: &NamespaceManifests, node: &NodeName) -> Option<String> {
     let agency = manifests
         .agencies
@@ -439,7 +448,8 @@ fn published_trust(manifests: &NamespaceManifests, node: &NodeName) -> Option<St
     Some(consortium.status.as_ref()?.trusted.join("\n"))
 }
 
-/// Whether an answer, or one in a batch, has the code of the permission read, of `flow_control.limit_req` or of `sdk_allowlist`.
+/// Returns whether a JSON-RPC response, or any response in a batch, refuses the client because of the `read`
+/// permission, `flow_control.limit_req` or `sdk_allowlist`.
 fn is_restricted(answer: &Value) -> bool {
     match answer.as_array() {
         Some(batch) => batch.iter().any(is_restricted),

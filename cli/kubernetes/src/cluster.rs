@@ -25,7 +25,8 @@ pub(crate) struct NoOptions {}
 pub(crate) struct Cluster {
     target: Target,
     connection: OnceCell<(Client, Scope)>,
-    /// The namespaces that were opened last. `status --watch` reuses their port-forwards.
+    /// The backends from the last call of `open_all`. They are kept so that `status --watch` reuses their
+    /// port-forwards.
     opened: RefCell<Vec<Arc<ClusterBackend>>>,
 }
 

@@ -18,13 +18,15 @@ use crate::snapshot::NamespaceSnapshot;
 use crate::warnings::{self, OperatorStatus};
 use crate::why;
 
-/// The end of a node's log that is searched for the peers that it refused.
+/// The number of lines that `doctor` reads from the end of a node's log, to search for alarms and refused peers.
 const LOG_LINES: i64 = 2_000;
 const LOG_BYTES_MAX: i64 = 4 << 20;
-/// The free part of a volume below which `AlthingDiskFilling` fires.
+/// The fraction of free space below which a volume is reported as almost full. The alert `AlthingDiskFilling` uses the
+/// same threshold.
 const FREE_MIN: f64 = 0.15;
 
-/// Checks the Kubernetes resources of a namespace. Conditions that only repeat one of the `shared` findings are left out.
+/// Checks the Kubernetes resources of a namespace. `shared` holds the findings of the platform-independent checks, and
+/// status conditions that only repeat one of those are left out.
 pub(crate) async fn examine(
     client: &Client,
     snapshot: &NamespaceSnapshot,
@@ -50,7 +52,7 @@ pub(crate) async fn examine(
         .collect()
 }
 
-/// Returns whether the location of a shared finding is this object, or a part of it.
+/// Returns whether `finding`, which comes from the platform-independent checks, concerns `object` or a part of it.
 fn is_about(snapshot: &NamespaceSnapshot, finding: &Finding, object: &ObjectRef) -> bool {
     let manifests = &snapshot.manifests;
     let name = match object {
@@ -64,7 +66,8 @@ fn is_about(snapshot: &NamespaceSnapshot, finding: &Finding, object: &ObjectRef)
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([',', ' ']))
 }
 
-/// Returns whether the finding about a condition adds nothing to a shared finding about the same object.
+/// Returns whether a finding derived from a status `condition` duplicates the `shared` finding, which the
+/// platform-independent checks made about the same object.
 fn repeats(condition: &Finding, shared: &Finding) -> bool {
     let Symptom::Condition {
         reason: Some(reason),
@@ -87,7 +90,7 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
     has_same_cause && shared.severity <= condition.severity
 }
 
-/// Returns a warning for each condition that reports a risk.
+/// Returns a warning, with its object, for each status condition in the namespace that reports a risk.
 fn notes(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (ObjectRef, Finding)> {
     warnings::notes(&snapshot.manifests)
         .into_iter()
@@ -124,7 +127,8 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
         .collect()
 }
 
-/// A user who may not read the namespace is told nothing.
+/// Warns if the namespace lacks the label that protects it from deletion. Returns `None` if it has the label, or if the
+/// user may not read the Namespace object.
 async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
     let found = Api::<Namespace>::all(client.clone()).get(namespace).await.ok()?;
     let command = format!("kubectl label namespace {namespace} {KEEP_LABEL}=true");

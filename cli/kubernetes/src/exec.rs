@@ -10,10 +10,11 @@ use kube::Api;
 use kube::api::AttachParams;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
-/// The entry point of the node's image.
+/// The path of the node's executable in its container image.
 const PROGRAM: &str = "/althing-node";
 
-/// Runs the program, and returns whether it succeeded and its standard output.
+/// Runs `althing-node` with `arguments` in the node's pod, and forwards its standard error. Returns whether it
+/// succeeded, and its standard output.
 pub(crate) async fn run_node(pods: Api<Pod>, node: &NodeName, arguments: &[String]) -> anyhow::Result<(bool, String)> {
     let name = names::pod(node);
     let failed = |error: kube::Error| {
@@ -21,7 +22,7 @@ pub(crate) async fn run_node(pods: Api<Pod>, node: &NodeName, arguments: &[Strin
     };
     let pod = pods.get(&name).await.map_err(failed)?;
     let mut containers = pod.spec.into_iter().flat_map(|spec| spec.containers);
-    // They name the configuration.
+    // The container's own arguments tell the program where the node's configuration is.
     let own = containers.find(|it| it.name == CONTAINER).and_then(|it| it.args);
     let command = [&[PROGRAM.to_owned()], &own.unwrap_or_default()[..], arguments].concat();
     let parameters = AttachParams::default().container(CONTAINER);

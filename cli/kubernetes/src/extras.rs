@@ -20,7 +20,8 @@ use crate::tunnels::is_forbidden;
 /// The label of ConfigMaps whose entries are ABI files; its value is ignored.
 const ABI_LABEL: &str = "althing.dev/abi";
 
-/// Additions to an [`Observation`] that change seldom.
+/// The rarely changing data that the web console adds to an [`Observation`]: the agencies that the user can vote as,
+/// and the certificates stored in Secrets.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Extras {
     signers: BTreeSet<AgencyName>,
@@ -29,7 +30,8 @@ pub(crate) struct Extras {
 }
 
 impl Extras {
-    /// Reads no private key: the API server is asked whether the user could.
+    /// Reads the certificates of clients and listeners, and determines which governance keys the user may read. No
+    /// private key is read, because the API server is only asked whether access would be allowed.
     pub(crate) async fn fetch(client: &Client, observation: &Observation) -> Self {
         let namespace = observation.index.namespace.as_str();
         let own = &observation.index.own;
@@ -74,7 +76,8 @@ impl Extras {
     }
 }
 
-/// `None` if the edition or the node has no such identity.
+/// Reads the PEM certificate of `identity` from its Secret. Returns `None` if there is none, for example because the
+/// consortium's cryptographic edition does not use that identity.
 async fn certificate(api: &Api<Secret>, identity: &Identity) -> Result<Option<String>, kube::Error> {
     let Some(name) = names::certificate_secret(identity) else {
         return Ok(None);
@@ -101,7 +104,8 @@ async fn may_get_secret(client: &Client, namespace: &str, name: &str) -> bool {
     answer.is_ok_and(|review| review.status.is_some_and(|status| status.allowed))
 }
 
-/// The API server limits a ConfigMap to 1 MiB, so no file is too large.
+/// Reads the ABI files from the ConfigMaps with the label `althing.dev/abi`. File sizes need no check, because the API
+/// server limits a ConfigMap to 1 MiB.
 pub(crate) async fn abi_files(api: Api<ConfigMap>) -> anyhow::Result<Vec<AbiFile>> {
     let listed = api.list(&ListParams::default().labels(ABI_LABEL)).await;
     let listed = listed.map_err(|error| {

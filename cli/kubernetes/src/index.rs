@@ -47,7 +47,8 @@ pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
     }
 }
 
-/// The changes that agencies request in their bundles, if validly signed.
+/// Returns the governance changes that agencies request in their bundles, by group. Requests without a valid signature
+/// are ignored.
 fn requested_changes(
     manifests: &NamespaceManifests,
     nodes: &BTreeMap<NodeName, NodeId>,

@@ -1,12 +1,28 @@
-//! The commands of `kubectl-althing`, the counterpart of `althing` for a cluster.
+//! The kubectl plugin `kubectl-althing`, which is the counterpart of `althing` for a Kubernetes cluster.
 //!
-//! `backend` implements the backend of `althing-cli`, on which the shared commands run. It combines the objects from the API server
-//! (`snapshot`) with the responses of the nodes (`reports`). `why` and the backup of keys exist only in this program.
+//! Most commands come from `althing-cli`, and run on the backend that this crate implements. The backend combines the
+//! objects from the API server with the responses of the nodes. It reaches nodes through the API server, as `kubectl
+//! port-forward` does.
 //!
-//! Nothing is written to the cluster but by `init` and the commands of invitations, `bundle import`, `restore` and `sdk`: nodes are asked through the API server, as `kubectl port-forward`
-//! would; `backend` gives access to their RPC and to keys. Only `backup` and `restore` read all private keys: `vote`, `recover` and `console`
-//! sign with the governance key of the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key
-//! of applications.
+//! # Modules
+//!
+//! - `program` defines the command line, and `target` the flags that select a cluster and a namespace.
+//! - `cluster` opens a `backend` for each selected namespace.
+//! - `snapshot` reads objects from the API server, and `index` extracts their nodeIDs, accounts and declared changes.
+//!   `extras` reads what only the web console needs.
+//! - `tunnels` keeps port-forwards open, over which `reports` queries nodes and `agents` queries bridge agents.
+//! - `apply` applies manifests, and `exec` runs the node's program in its pod.
+//! - `doctor` adds the checks of Kubernetes resources, and `warnings` detects a missing operator.
+//! - `why`, `backup`, `bundle`, `logs` and `sdk` implement the commands of those names. `why` and the backup of keys
+//!   exist only in this program.
+//!
+//! # Access to the cluster
+//!
+//! Only `init`, the invitation commands, `bundle import`, `restore` and `sdk` write Kubernetes objects.
+//!
+//! Only `backup` and `restore` read all private keys. `vote`, `recover` and `console` sign with the governance key of
+//! the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key
+//! of an agency's applications.
 
 mod agents;
 mod apply;

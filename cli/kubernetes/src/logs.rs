@@ -1,4 +1,4 @@
-//! `kubectl althing logs`: the log of a node's container, by the name of its Node.
+//! `kubectl althing logs`: prints the log of a node's container, given the name of its Node.
 
 use std::pin::pin;
 
@@ -16,7 +16,7 @@ use crate::snapshot::describe_api_error;
 use crate::target::{Scope, Target};
 
 pub(crate) async fn run(target: &Target, args: &LogsArgs) -> anyhow::Result<bool> {
-    // A node at rest writes nothing for a long time.
+    // Connect without a read timeout, because an idle node may log nothing for a long time.
     let (client, scope) = target.connect_with(None).await?;
     ensure!(scope != Scope::All, "a node is in one namespace; name it with -n");
     let node = NodeName::new(&*args.node)?;

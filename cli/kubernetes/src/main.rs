@@ -1,4 +1,4 @@
-//! `kubectl-althing` as a program. Everything is in the library.
+//! The entry point of `kubectl-althing`. All of its code is in the library `althing_kubectl`.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,5 @@
-//! Fetches each node's status and metrics from its metrics port, which needs no certificate, and makes an observation of them.
+//! Fetches each node's status and metrics from its metrics port, which needs no certificate, and combines them with the
+//! namespace's objects into an `Observation`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,22 +26,23 @@ use crate::index::index;
 use crate::snapshot::NamespaceSnapshot;
 use crate::tunnels::{Endpoint, InPod, Tunnels, no_answer};
 
-/// How long a command waits for one node.
+/// How long a command waits for a node to respond.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The ports of the own nodes.
+/// Returns the endpoint, including the ports, that the operator assigns to each node of the namespace.
 pub(crate) fn endpoints(snapshot: &NamespaceSnapshot) -> Placement {
     // The settings do not affect the ports.
     placement(&snapshot.manifests, &Settings::default(), &LiveFacts::default())
 }
 
-/// Asks every own node of the namespace once.
+/// Fetches the status and metrics of every node that runs in the namespace, over new port-forwards.
 pub(crate) async fn fetch_all(client: &Client, snapshot: &NamespaceSnapshot) -> Answers {
     let tunnels = Tunnels::new(client, snapshot.manifests.namespace.as_str());
     fetch_through(&tunnels, snapshot, TIMEOUT).await
 }
 
-/// Asks all own nodes at the same time. A node without a running pod is silent.
+/// Fetches the status and metrics of the namespace's nodes concurrently over `tunnels`, allowing each the time
+/// `patience`. A node without a running pod is reported as unreachable.
 pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patience: Duration) -> Answers {
     let requests = endpoints(snapshot).into_iter().map(|(node, endpoint)| async move {
         let answer = match snapshot.pods.get(&node) {
@@ -86,10 +88,12 @@ pub(crate) async fn get(
     tunnels.send((node, Endpoint::Metrics), connect, path, None).await
 }
 
-/// Everything that needs neither a ConfigMap nor a Secret. Pure.
+/// Combines a namespace's objects and its nodes' responses into an `Observation`, without I/O. The bridge agents, and
+/// the fields that come from ConfigMaps or Secrets, are left empty.
 pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Observation {
     let manifests = &snapshot.manifests;
-    // Nodes report by number, and a Group that was refused may have the number of another.
+    // Skip Groups without a recorded genesis. Nodes report groups by id, and a refused Group may have the id of
+    // another.
     let groups = manifests.groups.iter().filter_map(|(name, group)| {
         group.status.as_ref()?.genesis_hash.as_ref()?;
         let protocol = match group.spec.genesis.consensus.kind {

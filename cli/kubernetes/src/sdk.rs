@@ -1,5 +1,7 @@
-//! `sdk`: copies the folder of an agency's applications from its Secret to a folder, or to a Secret of another namespace. A person does
-//! this with their own rights, because the operator copies no key (spec/safety.md 3).
+//! `kubectl althing sdk`: copies the credentials and configuration of an agency's applications from their Secret to a
+//! folder, or to a Secret in another namespace.
+//!
+//! Users run this with their own permissions, because the operator never copies a key (spec/safety.md 3).
 
 use std::path::PathBuf;
 
@@ -23,7 +25,8 @@ use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::describe_api_error;
 use crate::target::Target;
 
-/// On a copy: `NAMESPACE/AGENCY`. It has none of the operator's labels, which would make an operator read it.
+/// The annotation that records the origin of a copied SDK Secret, as `NAMESPACE/AGENCY`. The copy has none of the
+/// operator's labels, because those would make an operator read it.
 const SOURCE_ANNOTATION: &str = "althing.dev/sdk-of";
 
 #[derive(Debug, Args)]
@@ -97,7 +100,8 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
     Ok(true)
 }
 
-/// Creates the Secret, or renews one that was copied from the same `source`.
+/// Writes the SDK files to the Secret `name`, which `destination` describes in messages. An existing Secret is updated
+/// only if it was copied from the same `source`.
 async fn copy(
     folder: &SdkFolder,
     api: &Api<Secret>,
@@ -128,7 +132,7 @@ async fn copy(
     written.map(drop).map_err(failed)
 }
 
-/// The revocations of the agency's consortium.
+/// Returns the keys, agencies and certificate serial numbers that the consortium of `agency` has revoked.
 fn revoked(manifests: &NamespaceManifests, agency: &AgencyName) -> Blacklist {
     let agency = manifests.agencies.get(agency);
     let consortium = agency.and_then(|it| manifests.consortiums.get(it.spec.consortium.as_str()));
@@ -144,7 +148,8 @@ fn revoked(manifests: &NamespaceManifests, agency: &AgencyName) -> Blacklist {
     })
 }
 
-/// Whether a NetworkPolicy may let pods of `namespace` reach a node of the agency.
+/// Returns whether the manifests list `namespace` as a client namespace of one of the agency's nodes or their groups,
+/// so that a NetworkPolicy lets its client pods connect.
 fn admits(manifests: &NamespaceManifests, agency: &AgencyName, namespace: &str) -> bool {
     let own = manifests
         .nodes

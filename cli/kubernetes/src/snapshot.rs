@@ -16,13 +16,13 @@ use serde::de::DeserializeOwned;
 
 use crate::target::Scope;
 
-/// The objects of a namespace as the API server listed them.
+/// A namespace's Althing objects and node pods, as listed by the API server at one moment.
 #[derive(Clone, Debug)]
 pub(crate) struct NamespaceSnapshot {
     pub manifests: NamespaceManifests,
-    /// The pods of own nodes.
+    /// The state of each node's pod, by node name.
     pub pods: BTreeMap<NodeName, PodSnapshot>,
-    /// Failed reads, each with its reason.
+    /// A message for each read that failed, such as listing the pods without permission.
     pub read_errors: Vec<String>,
 }
 
@@ -37,33 +37,36 @@ impl NamespaceSnapshot {
     }
 }
 
+/// A summary of the status of a node's pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PodSnapshot {
     pub phase: String,
-    /// Whether its container runs.
+    /// Whether the node's container is running and the pod is not being deleted.
     pub is_running: bool,
-    /// Whether it is ready.
+    /// Whether the pod's `Ready` condition is true.
     pub is_ready: bool,
-    /// Kubernetes' message about a waiting container or an unscheduled pod.
+    /// The reason that Kubernetes gives if the container is waiting to start or the pod cannot be scheduled.
     pub waiting_reason: Option<String>,
-    /// How often its container was started again.
+    /// The number of times that the node's container has been restarted.
     pub restarts: i32,
-    /// Events before this time are about an earlier pod of its name, or about a start that has succeeded since.
+    /// The time before which Kubernetes events about the pod are outdated. Such events concern an earlier pod with the
+    /// same name, or a start that has since succeeded.
     pub since: Option<jiff::Timestamp>,
 }
 
-/// Whether an object that is asked for by name is there.
+/// The result of checking whether a Kubernetes object with a given name exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Presence {
-    /// It is, in this phase.
+    /// The object exists. The string is its phase, such as `Bound`, or is empty if it has none.
     Present(String),
-    /// It is not.
+    /// The object does not exist.
     Missing,
-    /// It may not be asked for.
+    /// The lookup failed, for example for lack of permission. The string is the error message.
     Unknown(String),
 }
 
-/// Every namespace of the scope with a manifest.
+/// Lists the Althing objects and node pods in `scope`, and returns a snapshot of each namespace that has such an
+/// object. A failure to list the pods is recorded in the snapshots instead of being returned.
 pub(crate) async fn read(client: &Client, scope: &Scope) -> anyhow::Result<Vec<NamespaceSnapshot>> {
     macro_rules! lists {
         ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
@@ -136,7 +139,7 @@ where
     }
 }
 
-/// An error of the API server as one sentence.
+/// Formats a Kubernetes client error and its causes as one message for the user.
 pub(crate) fn describe_api_error(error: &kube::Error) -> String {
     let (mut text, mut source) = match error {
         kube::Error::Api(status) => return status.message.clone(),
@@ -176,7 +179,8 @@ fn pod_snapshot(pod: &Pod) -> PodSnapshot {
     });
     let restarts = container.map_or(0, |container| container.restart_count);
     let started = state.and_then(|state| state.running.as_ref()?.started_at.as_ref());
-    // The cause of a container's restart lies before its start.
+    // After a restart, keep the events since the pod's creation, because the cause precedes the container's latest
+    // start.
     let since = started
         .filter(|_| restarts == 0)
         .or(pod.metadata.creation_timestamp.as_ref());
@@ -190,7 +194,7 @@ fn pod_snapshot(pod: &Pod) -> PodSnapshot {
     }
 }
 
-/// Whether the Secret is there. Its content is not read: only its name is asked for.
+/// Checks whether the Secret `name` exists. Only its metadata is requested, never its content.
 pub(crate) async fn secret(client: &Client, namespace: &str, name: &str) -> Presence {
     let api: Api<Secret> = Api::namespaced(client.clone(), namespace);
     match api.get_metadata_opt(name).await {
@@ -200,7 +204,7 @@ pub(crate) async fn secret(client: &Client, namespace: &str, name: &str) -> Pres
     }
 }
 
-/// Whether the claim is there, and bound.
+/// Checks whether the PersistentVolumeClaim `name` exists, and returns its phase if it does.
 pub(crate) async fn claim(client: &Client, namespace: &str, name: &str) -> Presence {
     let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
     match api.get_opt(name).await {
@@ -210,7 +214,8 @@ pub(crate) async fn claim(client: &Client, namespace: &str, name: &str) -> Prese
     }
 }
 
-/// The newest warnings about the objects of these names, newest first, each with the object it is about.
+/// Returns up to `limit` Kubernetes warning events about the objects named in `about`, newest first, as `Kind/name:
+/// reason: message`. Pod events that are outdated according to `pod` are left out.
 pub(crate) async fn warnings(
     client: &Client,
     namespace: &str,

@@ -1,4 +1,4 @@
-//! Which cluster and which namespaces: the flags and the files of kubectl.
+//! Selects the cluster and the namespaces to work on, from the same flags and kubeconfig files as kubectl.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,9 +10,9 @@ use clap::Args;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Config};
 
-/// How long the API server may take to be reached.
+/// The time limit for connecting to the API server.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long it may take to answer.
+/// The default time limit for reading from the API server.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The options that select a cluster and a namespace, as in kubectl.
@@ -36,12 +36,12 @@ pub(crate) struct Target {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     Namespace(String),
-    /// All of them.
+    /// All namespaces of the cluster, as selected by `--all-namespaces`.
     All,
 }
 
 impl Scope {
-    /// The objects of a kind in it.
+    /// Returns an API client for the objects of kind `K` in the selected namespaces.
     pub(crate) fn api<K>(&self, client: &Client) -> Api<K>
     where
         K: kube::Resource<Scope = kube::core::NamespaceResourceScope>,
@@ -64,7 +64,8 @@ impl std::fmt::Display for Scope {
 }
 
 impl Target {
-    /// The arguments that make another command, in any folder, use the same cluster.
+    /// Returns the `--kubeconfig` and `--context` arguments that make another command use the same cluster, from any
+    /// working directory.
     pub(crate) fn selectors(&self) -> Vec<String> {
         let file = self.kubeconfig.as_ref().and_then(|it| std::path::absolute(it).ok());
         let file = file.map(|it| ["--kubeconfig".to_owned(), it.display().to_string()]);
@@ -72,7 +73,8 @@ impl Target {
         file.into_iter().chain(context).flatten().collect()
     }
 
-    /// Connects for a command that acts in exactly one namespace.
+    /// Builds a Kubernetes client for a command that acts in exactly one namespace. Fails if `--all-namespaces` was
+    /// given.
     pub(crate) async fn connect_to_one(&self) -> anyhow::Result<(Client, Namespace)> {
         let (client, Scope::Namespace(name)) = self.connect().await? else {
             bail!("an agency acts in its namespace; name it with -n");
@@ -80,12 +82,13 @@ impl Target {
         Ok((client, Namespace::new(name)?))
     }
 
-    /// Builds a client from the kubeconfig and the flags.
+    /// Builds a Kubernetes client from the kubeconfig and the flags, and returns it with the selected namespaces.
     pub(crate) async fn connect(&self) -> anyhow::Result<(Client, Scope)> {
         self.connect_with(Some(READ_TIMEOUT)).await
     }
 
-    /// The same, with another limit on the silence of the API server.
+    /// Builds a Kubernetes client with the given read timeout, and returns it with the selected namespaces. With
+    /// `None`, reads wait indefinitely.
     pub(crate) async fn connect_with(&self, read_timeout: Option<Duration>) -> anyhow::Result<(Client, Scope)> {
         let options = KubeConfigOptions {
             context: self.context.clone(),

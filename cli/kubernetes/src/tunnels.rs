@@ -19,14 +19,16 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::snapshot::describe_api_error;
 
-/// Bytes an answer may have.
+/// The maximum size of a response from a node or a bridge agent, in bytes.
 const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Unused connections that are kept to one listener.
+/// The maximum number of idle connections that are kept open to one listener of a pod.
 const IDLE_MAX: usize = 4;
-/// How long a refusal of the API server is believed. Each attempt is a line in its audit log.
+/// How long no new port-forward to a pod is attempted after the API server has forbidden one. Each attempt would add an
+/// entry to the server's audit log.
 const REFUSAL_AGE_MAX: Duration = Duration::from_secs(30);
 
-/// A listener of a node, and the credentials shown to it.
+/// The listener of a node that a connection goes to, and whether the connection presents the administrator's
+/// certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Endpoint {
     Metrics,
@@ -34,7 +36,7 @@ pub(crate) enum Endpoint {
     RpcAsAdmin,
 }
 
-/// A node, or the name of another pod.
+/// A value that identifies the pod to port-forward to: either a node's name, or a pod name as a string.
 pub(crate) trait InPod: Sync {
     fn pod(&self) -> String;
 }
@@ -51,14 +53,14 @@ impl InPod for String {
     }
 }
 
-/// The connections to the nodes and agents of one namespace.
+/// A pool of port-forwarded HTTP connections to the nodes and bridge agents of one namespace.
 pub(crate) struct Tunnels {
     pods: Api<Pod>,
     idle: Mutex<BTreeMap<(String, Endpoint), Vec<Connection>>>,
     refused: Mutex<BTreeMap<String, Instant>>,
 }
 
-/// Ends its port-forward when it is dropped.
+/// A guard that keeps a port-forward open, and aborts it when dropped.
 pub(crate) struct Forward(Portforwarder);
 
 impl Drop for Forward {
@@ -93,7 +95,8 @@ impl Tunnels {
         }
     }
 
-    /// Opens a stream to a port of a node's pod. `patience` is that of the whole request.
+    /// Opens a port-forward to `port` of a pod, and returns its guard and its stream. `patience` is the time limit of
+    /// the whole request, of which this step may use two thirds.
     pub(crate) async fn open(
         &self,
         node: &dyn InPod,
@@ -106,7 +109,8 @@ impl Tunnels {
         if refused().get(&pod).is_some_and(|at| at.elapsed() < REFUSAL_AGE_MAX) {
             return Err(forbidden());
         }
-        // It must give up before the request does, whose timeout blames the node.
+        // Time out before the whole request does, because that timeout would be blamed on the node instead of the API
+        // server.
         let limit = patience * 2 / 3;
         let ports = [port];
         let Ok(opened) = tokio::time::timeout(limit, self.pods.portforward(&pod, &ports)).await else {
@@ -134,7 +138,8 @@ impl Tunnels {
         }
     }
 
-    /// Sends a request over a kept connection, and over a new one from `connect` if there is none or it fails. The request may arrive twice.
+    /// Sends an HTTP request over a pooled connection, and returns the response body. If there is no such connection or
+    /// it fails, a new one from `connect` is used, so the request may be delivered twice.
     pub(crate) async fn send(
         &self,
         (node, endpoint): (&impl InPod, Endpoint),

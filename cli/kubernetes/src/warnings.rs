@@ -1,4 +1,7 @@
-//! Findings that `status` and `why` print beside their answer: statuses that no operator keeps true, and notes of objects that are Ready.
+//! The warnings that `status` and `why` print to standard error beside their results.
+//!
+//! They report that recorded statuses may be outdated because no operator is working on the namespace, and point out
+//! risks on objects that are otherwise `Ready`.
 
 use althing_cli::status::{Answer, Answers};
 use althing_cli::terminal::output;
@@ -17,7 +20,8 @@ use kube::{Api, Client};
 use crate::reports;
 use crate::snapshot::{NamespaceSnapshot, describe_api_error};
 
-/// A Lease lasts 15 s; the rest allows for the clock of this machine.
+/// The time without a renewal of its leader-election Lease after which the operator is considered absent. A Lease lasts
+/// 15 s, and the remainder allows for clock skew on this machine.
 const LEASE_AGE_MAX: SignedDuration = SignedDuration::from_secs(25);
 
 const UNCHECKED: &str = "the age of the conditions is not known: neither the operator's Lease nor a node can be read";
@@ -25,15 +29,16 @@ const UNCHECKED: &str = "the age of the conditions is not known: neither the ope
 /// The state of the operator that has claimed a namespace.
 pub(crate) enum OperatorStatus {
     Leading,
-    /// With the evidence.
+    /// No operator is working on the namespace. The string describes the evidence.
     Absent(String),
-    /// It runs and leaves the namespace alone, for this reason.
+    /// An operator is running, but refuses to reconcile the namespace. The string is its reason.
     Refusing(String),
-    /// With the reason.
+    /// The operator's state could not be determined. The string says why.
     Unknown(String),
 }
 
-/// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
+/// Prints the warnings about each namespace to standard error. Returns false if the recorded statuses of any namespace
+/// are known to be outdated.
 pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
     let mut is_current = true;
     for snapshot in all {
@@ -61,7 +66,8 @@ pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
     is_current
 }
 
-/// Reads the namespace's claim, and the Lease in the namespace that it names.
+/// Determines whether an operator is working on `namespace`. Reads the ConfigMap that assigns the namespace to an
+/// operator, and then that operator's leader-election Lease.
 pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus {
     let mut data = match Api::<ConfigMap>::namespaced(client.clone(), namespace)
         .get(namespace_claim::NAME)
@@ -95,7 +101,7 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus
     }
 }
 
-/// A warning, if no operator has renewed the Lease recently.
+/// Returns a warning if no operator has renewed the leader-election Lease recently.
 fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
     let since = match lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref()) {
         Some(last) if now.duration_since(last.0) < LEASE_AGE_MAX => return None,
@@ -107,7 +113,7 @@ fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
     ))
 }
 
-/// The next step for a namespace that may lack its operator.
+/// Returns advice on what to check when no operator seems to be working on `namespace`.
 pub(crate) fn advice(namespace: &str) -> String {
     format!(
         "see kubectl get pods -A -l app.kubernetes.io/name=althing-operator; if it has moved: {}",
@@ -115,8 +121,10 @@ pub(crate) fn advice(namespace: &str) -> String {
     )
 }
 
-/// The nodes that are Ready by their conditions and do not respond. If no port-forward works, its errors prove nothing about a
-/// node and are ignored; `None` if nothing else was found then.
+/// Returns a warning for each node whose recorded conditions say `Ready` although it does not respond.
+///
+/// If no port-forward works at all, those failures say nothing about the nodes and are ignored. The result is then
+/// `None`, meaning unknown, unless another contradiction was found.
 fn contradictions(manifests: &NamespaceManifests, reports: &Answers) -> Option<Vec<String>> {
     let is_unforwarded = |answer: &Answer| answer.report.as_ref().is_err_and(|why| !why.is_conclusive());
     let cannot_forward = reports.values().all(|answer| answer.report.is_err()) && reports.values().any(is_unforwarded);
@@ -135,7 +143,7 @@ fn contradictions(manifests: &NamespaceManifests, reports: &Answers) -> Option<V
     (!cannot_forward || !contradicted.is_empty()).then_some(contradicted)
 }
 
-/// The conditions of an object that are not well, the gravest first.
+/// Returns the unhealthy status conditions of an object with their severities, the most severe first.
 pub(crate) fn unhealthy_conditions(manifests: &NamespaceManifests, object: &ObjectRef) -> Vec<(Severity, Condition)> {
     let is_external = manifests.get(object).is_some_and(|it| it.is_external());
     let status = status::read(manifests, object);
@@ -145,7 +153,8 @@ pub(crate) fn unhealthy_conditions(manifests: &NamespaceManifests, object: &Obje
     all.map(|(severity, condition)| (severity, condition.clone())).collect()
 }
 
-/// The warnings among the conditions. `why` explains an object that has a problem, so only its lasting remarks are here.
+/// Returns the status conditions of all objects that have the severity of a warning. For an object that also has a
+/// problem, conditions with the status `Unknown` are left out, because `why` already explains that object.
 pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition)> {
     let of_object = |(object, _): (ObjectRef, _)| {
         let mut all = unhealthy_conditions(manifests, &object);

@@ -1,4 +1,5 @@
-//! Encryption by the program `age` (age-encryption.org/v1), whose plugins reach hardware keys. Plain text only passes through pipes.
+//! Encrypts and decrypts backups by running the program `age` (age-encryption.org/v1), whose plugins also support
+//! hardware keys. The plaintext passes only through pipes, and is never written to a file.
 
 use std::io::Write;
 use std::path::Path;
@@ -22,7 +23,7 @@ fn run(command: &mut Command, input: &[u8]) -> anyhow::Result<Vec<u8>> {
     let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
     let mut child = child.context("start the program age; install the package of that name")?;
     let mut pipe = child.stdin.take().context("age has no input")?;
-    // It writes while it reads, so one thread could block on both pipes.
+    // `age` writes output while it is still reading input, so serving both pipes from one thread could deadlock.
     let (output, written) = std::thread::scope(|scope| {
         let writer = scope.spawn(move || pipe.write_all(input));
         (child.wait_with_output(), writer.join())

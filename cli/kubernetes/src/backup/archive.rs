@@ -1,4 +1,5 @@
-//! The content of a backup, and its order. Pure.
+//! Decides which Secrets and ConfigMaps go into a backup of a namespace's keys, and in which order they are restored.
+//! This module performs no I/O.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,8 @@ use althing_types::genesis::parse_genesis;
 use anyhow::{anyhow, ensure};
 use serde::{Deserialize, Serialize};
 
-/// A Kubernetes `List`, so that `kubectl create` reads it too.
+/// The decrypted content of a backup of keys. It has the form of a Kubernetes `List`, so that `kubectl create` can also
+/// restore it.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Archive {
@@ -22,7 +24,8 @@ pub(super) struct Archive {
     pub items: Vec<Item>,
 }
 
-/// A Secret or ConfigMap without the fields that tie it to one cluster. It has no `Debug`, because it may hold a key.
+/// A Secret or ConfigMap in a backup, without the fields that tie it to one cluster. The type does not implement
+/// `Debug`, because it may hold a private key.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Item {
@@ -37,12 +40,14 @@ pub(super) struct Item {
     data: BTreeMap<String, String>,
 }
 
+/// The kinds of Kubernetes objects in a backup, in the order in which they are restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Kind {
     ConfigMap,
     Secret,
 }
 
+/// The part of a Kubernetes object's metadata that a backup keeps.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Metadata {
     pub name: String,
@@ -53,12 +58,14 @@ pub(super) struct Metadata {
 }
 
 impl Item {
-    /// `Kind/name`.
+    /// Returns the object's kind and name, formatted as `Kind/name`.
     pub(super) fn title(&self) -> String {
         format!("{:?}/{}", self.kind, self.metadata.name)
     }
 
-    /// Whether the live object holds another key or genesis. Certificates, signatures and the keys of clients change, and the live ones are the newer.
+    /// Returns whether the `live` object in the cluster holds a different irreplaceable key or genesis than this
+    /// backed-up object. Certificates, signatures and client keys never conflict, because they change over time and the
+    /// live ones are newer.
     pub(super) fn conflicts_with(&self, live: &Self) -> bool {
         let mut fixed = [names::KEY_FILE, names::PROVIDED_KEY_FILE, names::GENESIS_FILE].into_iter();
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
@@ -68,7 +75,8 @@ impl Item {
         self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::PROVIDED_KEY_FILE)
     }
 
-    /// The reason why this Secret gives `identity` no key. A Secret of another object is not judged: the two only share a name.
+    /// Returns the reason why the private key of `identity` cannot be read from this Secret, or `None` if it can. Also
+    /// returns `None` if the Secret belongs to another object and merely has the same name.
     fn damage(&self, identity: &Identity) -> Option<String> {
         let owner = names::owner_of(identity);
         let has = |label, value: &str| self.metadata.labels.get(label).is_some_and(|found| found == value);
@@ -81,8 +89,9 @@ impl Item {
             .map(|error| error.to_string())
     }
 
-    /// Reduces a node's ConfigMap to its accepted spec and the genesis and checkpoint of its groups. By those it takes up the groups that
-    /// it joined later, whatever has become of their entries in `spec.agreed`.
+    /// Reduces a node's ConfigMap to its accepted spec and the genesis and checkpoint files of its groups. These let a
+    /// restored node resume the groups that it joined after their founding, whatever `spec.agreed` says by then. Other
+    /// objects are left unchanged.
     fn keep_only_membership(&mut self) {
         if self.is_node_config() {
             self.data
@@ -91,8 +100,8 @@ impl Item {
         }
     }
 
-    /// Gives each group without a checkpoint file an empty one. Any group may have had blocks since the backup was written, and the file
-    /// keeps its nodes from starting it at block 0 again.
+    /// Adds an empty checkpoint file to a node's ConfigMap for each group that has none. Any group may have produced
+    /// blocks since the backup was written, and the file keeps its nodes from starting it at block 0 again.
     pub(super) fn add_missing_checkpoints(&mut self) {
         if !self.is_node_config() {
             return;
@@ -124,7 +133,9 @@ impl Item {
         self.kind == Kind::ConfigMap && self.metadata.annotations.contains_key(annotation::ACCEPTED)
     }
 
-    /// Other ConfigMaps follow from manifests.
+    /// Returns whether the object belongs in a backup. This is true of the operator's Secrets, its records and node
+    /// configurations, and Secrets that users have provided for nodes. Other ConfigMaps can be regenerated from the
+    /// manifests.
     fn is_kept(&self) -> bool {
         let is_record = [
             names::GENESIS_FILE,
@@ -141,15 +152,19 @@ impl Item {
         is_plain && (self.is_given() || is_own)
     }
 
-    /// People's Secrets for nodes, such as the one without which no backup of a ledger opens.
+    /// Returns whether the object is a Secret that a user has provided for a node, such as the one needed to decrypt
+    /// its ledger backups.
     fn is_given(&self) -> bool {
         self.kind == Kind::Secret && self.metadata.labels.contains_key(label::SECRET_OF)
     }
 }
 
 impl Archive {
-    /// Records and certificates come first and the keys of authorities last, so that a running operator never finds a reason to make a key
-    /// in the middle of a restore. Also returns a warning for each Secret that is left out.
+    /// Builds a backup from a namespace's Secrets and ConfigMaps. Also returns a warning for each damaged Secret that
+    /// is left out. Fails if a key that should exist is missing, or if an irreplaceable key is unreadable.
+    ///
+    /// Records and certificates come first, and the keys of certificate authorities last, so that a running operator
+    /// never has a reason to generate a key in the middle of a restore.
     pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
         items.retain(Item::is_kept);
         let mut ranks = BTreeMap::new();
@@ -167,13 +182,14 @@ impl Archive {
                     identity.kind().is_replaceable(),
                     "{fault}, so the backup would be incomplete; put it back from an earlier one"
                 );
-                // A client's key must not cost the backup of all others, and restoring its Secret would bring the fault back.
+                // A damaged client key must not prevent the backup of all other keys, and restoring its Secret would
+                // bring the fault back.
                 items.retain(|item| !is_it(item));
                 warnings.push(format!(
                     "{fault}, so the backup lacks it; delete the Secret, then restore an earlier backup or let the key be made again"
                 ));
             }
-            // A mistyped Node or Agency never gets a key.
+            // A Node or Agency with a mistake in its manifest never gets a key, and must not block the backup.
             let is_new = location.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
                 exists || is_retired(manifests, &identity) || is_new,
@@ -199,7 +215,8 @@ impl Archive {
         Ok((archive, warnings))
     }
 
-    /// Whether a namespace has keys, and none of them is in this backup.
+    /// Returns whether this backup appears to be of another namespace: `live` contains Secrets with irreplaceable keys,
+    /// and the backup has none of them.
     pub(super) fn is_foreign_to(&self, live: &[Item]) -> bool {
         let mut keys = live
             .iter()
@@ -208,7 +225,8 @@ impl Archive {
         keys.peek().is_some() && keys.all(|key| self.items.iter().all(|item| item.title() != key.title()))
     }
 
-    /// The live objects that this backup could not bring back.
+    /// Returns descriptions of the `live` objects that this backup could not restore, because it lacks them or has
+    /// outdated content.
     pub(super) fn lacks(&self, live: &[Item]) -> Vec<String> {
         let needed = live
             .iter()
@@ -223,7 +241,7 @@ impl Archive {
     }
 
     pub(super) fn parse(bytes: &[u8]) -> anyhow::Result<Self> {
-        // The parser's own message may quote a key.
+        // Discard the parser's error message, because it could quote a private key.
         let archive: Self =
             serde_json::from_slice(bytes).map_err(|_| anyhow!("it was not written by kubectl althing backup"))?;
         ensure!(
@@ -234,7 +252,8 @@ impl Archive {
     }
 }
 
-/// A chain key of an earlier rollover may have been deleted.
+/// Returns whether `identity` is a chain key that the Consortium no longer lists after a rollover. Such a key may have
+/// been deleted, so a backup does not require it.
 fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
     let Identity::ChainCa(key) = identity else { return false };
     let consortium = manifests.consortiums.get(key.consortium());

@@ -1,4 +1,8 @@
-//! `backup` and `restore` of everything that is neither in Git nor on a volume (docs/operations/backup.md).
+//! `kubectl althing backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
+//! volume: keys, certificates and the operator's records (docs/operations/backup.md).
+//!
+//! `archive` selects the objects, and `age` encrypts the file. A restore only creates missing objects, and never
+//! overwrites one.
 
 mod age;
 mod archive;
@@ -147,7 +151,7 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     Ok(newer.is_empty() || !options.dry_run)
 }
 
-/// The Secrets and ConfigMaps of one namespace.
+/// A client that lists, reads and creates the Secrets and ConfigMaps of one namespace.
 struct Store {
     client: Client,
     namespace: String,
@@ -174,7 +178,7 @@ impl Store {
         Ok([own(Kind::ConfigMap).await?, own(Kind::Secret).await?].concat())
     }
 
-    /// Also the Secrets that people have made for nodes.
+    /// Lists the operator's Secrets and ConfigMaps, together with the Secrets that users have provided for nodes.
     async fn all_with_given(&self) -> anyhow::Result<Vec<Item>> {
         let given = format!("{},!{}", label::SECRET_OF, label::OWNER);
         Ok([self.all().await?, self.list(Kind::Secret, &given).await?].concat())
@@ -207,7 +211,8 @@ impl Store {
     }
 }
 
-/// Objects in a list do not name their kind.
+/// Converts a Kubernetes object into a backup item. `kind` is needed because objects in a list response do not state
+/// their kind.
 fn item(kind: Kind, object: &DynamicObject) -> anyhow::Result<Item> {
     let mut value = json!(object);
     value["apiVersion"] = json!("v1");

@@ -1,4 +1,5 @@
-//! Notes about the addresses of load balancers. An agency signs only the addresses in its manifests, so these are not exported.
+//! Tells the user of `bundle export` about load balancer addresses that the manifests do not advertise. An agency signs
+//! only the addresses in its manifests, so these are missing from the bundle.
 
 use althing_crds::v1alpha1::{Node, ServiceType};
 use althing_kubernetes::names;
@@ -6,7 +7,8 @@ use althing_operator::name::NodeName;
 use k8s_openapi::api::core::v1::Service;
 use kube::{Api, Client};
 
-/// Addresses of load balancers that no manifest names. Omitted if the user may not read Services.
+/// Returns a note for each node that has a load balancer but no `spec.p2p.advertise`, with the address to set there.
+/// Services that cannot be read are skipped.
 pub(super) async fn unadvertised_addresses<'a>(
     client: &Client,
     namespace: &str,
@@ -31,7 +33,8 @@ pub(super) async fn unadvertised_addresses<'a>(
     notes
 }
 
-/// The name or address a load balancer gave a Service, with the Service's first port.
+/// Returns the `host:port` of a Service's load balancer, using the Service's first port. Returns `None` if no address
+/// has been assigned yet.
 fn load_balancer_address(service: &Service) -> Option<String> {
     let port = service.spec.as_ref()?.ports.as_ref()?.first()?.port;
     let ingress = service

@@ -16,10 +16,11 @@ use super::balancers;
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 
-/// As `kubectl apply --server-side`: either tool can then update the fields that the other wrote.
+/// The field manager name for server-side apply. It is the one that `kubectl apply --server-side` uses, so that either
+/// tool can update the fields that the other wrote.
 pub(crate) const FIELD_MANAGER: &str = "kubectl";
 
-/// Writes a bundle; false when something was left out of it.
+/// Writes a bundle with the namespace's public facts to standard output. Returns false if something had to be left out.
 pub(super) async fn export(target: &Target, args: &ExportArgs, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
     if scope == Scope::All {
@@ -71,13 +72,13 @@ async fn document_of(client: &Client, namespace: &str, group: &GroupName) -> any
     document.with_context(|| format!("ConfigMap/{name} has no {}", names::GENESIS_FILE))
 }
 
-/// Prints the changes of an import; false if any is refused.
+/// Prints the changes that importing a bundle would make. Returns false if the import would be refused.
 pub(super) async fn compare(target: &Target, args: &ImportArgs, output: Format) -> anyhow::Result<bool> {
     let (_, current) = read_manifests(target).await?;
     plan_import(&current, args)?.print_diff(output)
 }
 
-/// Imports a bundle: all of it, or nothing when something is refused, which gives false.
+/// Imports a bundle into the namespace. If any of its objects is refused, applies nothing and returns false.
 pub(super) async fn import(target: &Target, args: &ImportArgs, output: Format) -> anyhow::Result<bool> {
     let (client, current) = read_manifests(target).await?;
     let plan = plan_import(&current, args)?;
@@ -105,8 +106,8 @@ async fn read_manifests(target: &Target) -> anyhow::Result<(Client, NamespaceMan
     Ok((client, current))
 }
 
-/// Server-side apply keeps a field that another manager owns and the bundle lacks. The object would then differ from the signed
-/// facts, so this is an error.
+/// Applies a bundle's document as a dry run, and fails if the resulting spec would differ from the signed facts. That
+/// happens when another field manager owns a field that the bundle lacks, because server-side apply keeps such a field.
 async fn dry_run(client: &Client, namespace: &str, document: &Document) -> anyhow::Result<()> {
     let outcome = apply(client, namespace, document, true).await?;
     let Some(left) = document.difference(&outcome.data["spec"]) else {

@@ -9,7 +9,7 @@ use clap::Subcommand;
 
 use crate::target::Target;
 
-/// Commands for bundles.
+/// The subcommands that export, inspect, compare and import bundles of an agency's public facts.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
@@ -38,7 +38,7 @@ pub(crate) enum Command {
     Import(ImportArgs),
 }
 
-/// Carries a command out; false when something is wrong with a bundle.
+/// Runs a `bundle` subcommand. Returns false if the bundle is incomplete, invalid or refused.
 pub(crate) async fn run(target: &Target, command: &Command, output: Format) -> anyhow::Result<bool> {
     match command {
         Command::Export(args) => cluster::export(target, args, output).await,

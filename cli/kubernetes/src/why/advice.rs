@@ -1,27 +1,27 @@
-//! Maps each reason to its remedy and to the party that must act. Pure.
+//! Maps the reason of a status condition to its remedy, and to the party that must act next.
 
 use althing_operator::plan::disruption::Rule;
 use althing_operator::status::Reason;
 
-/// The party that acts next.
+/// The party that must act next to resolve an unhealthy status condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NextActor {
-    /// The operator, by itself.
+    /// The operator resolves the condition in the course of normal reconciliation.
     Operator,
-    /// The operator, which tries again and again with growing pauses.
+    /// The operator retries the failed step with increasing delays.
     OperatorWithBackoff,
-    /// Kubernetes, which tries again and again with growing pauses.
+    /// Kubernetes retries the failed step with increasing delays.
     Kubernetes,
-    /// The operator, as soon as a person has put it right.
+    /// The user must correct something, after which the operator continues automatically.
     User,
-    /// They must vote or send a bundle.
+    /// Other agencies must vote or send a bundle.
     OtherAgencies,
     /// No action is pending.
     Idle,
 }
 
 impl NextActor {
-    /// When something is tried next, in words.
+    /// Returns the sentence that tells the user when the next attempt will be made.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Operator => {
@@ -36,14 +36,15 @@ impl NextActor {
     }
 }
 
-/// The remedy for a condition's reason.
+/// The remedy for an unhealthy status condition, and the party that acts next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Advice {
     pub unblock: &'static str,
     pub next: NextActor,
 }
 
-/// The advice for a reason, by its name in a condition; of one that is not known here, to read the message.
+/// Returns the advice for the `reason` string of a status condition. For an unknown reason, the advice refers the user
+/// to the condition's message.
 pub(crate) fn advice(reason: &str) -> Advice {
     known(reason).map_or(
         Advice {
@@ -54,12 +55,13 @@ pub(crate) fn advice(reason: &str) -> Advice {
     )
 }
 
-/// `None` for a reason of a newer operator.
+/// Parses the `reason` string of an unhealthy status condition. Returns `None` if it is unknown, for example because a
+/// newer operator wrote it.
 pub(crate) fn known(reason: &str) -> Option<Reason> {
     REASONS.into_iter().find(|known| known.as_str() == reason)
 }
 
-/// Every reason that an unhealthy object can have.
+/// Every reason that can appear in an unhealthy status condition.
 const REASONS: [Reason; 62] = [
     Reason::UpgradeStopped,
     Reason::Forked,
@@ -125,7 +127,8 @@ const REASONS: [Reason; 62] = [
     Reason::NotObserved,
 ];
 
-/// The general remedy for a rule; the condition's message names the nodes and groups.
+/// Returns the general remedy when the safety rule `rule` blocks a node's restart. The nodes and groups concerned are
+/// named in the condition's message instead.
 pub(crate) const fn rule_remedy(rule: Rule) -> &'static str {
     match rule {
         Rule::SuccessorFirst => "remove the cause that would keep its new pod from starting",

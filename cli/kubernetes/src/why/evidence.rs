@@ -12,21 +12,21 @@ use kube::Client;
 use super::subject::Subject;
 use crate::snapshot::{self, NamespaceSnapshot, Presence};
 
-/// Warnings shown of one object.
+/// The maximum number of Kubernetes warning events that `why` shows for one object.
 const WARNINGS_MAX: usize = 3;
 
-/// The Secrets, claim and warnings related to one object.
+/// The Secrets, volume claim and Kubernetes warning events that may explain why an object is unhealthy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RelatedObjects {
-    /// The Secrets with its keys, by name.
+    /// Whether each Secret that should hold one of the object's keys exists, by the Secret's name.
     pub secrets: BTreeMap<String, Presence>,
-    /// Of a node: its volume claim.
+    /// The name and state of the PersistentVolumeClaim, if the object is a Node that needs a volume in this namespace.
     pub claim: Option<(String, Presence)>,
-    /// The newest warnings of Kubernetes about its children.
+    /// The newest Kubernetes warning events about the resources that were generated for the object, such as its pod.
     pub warnings: Vec<String>,
 }
 
-/// Fetches the related objects by their names.
+/// Looks up the key Secrets of `subject` and, for a Node of this namespace, its volume claim and warning events.
 pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject: &Subject) -> RelatedObjects {
     let namespace = snapshot.manifests.namespace.as_str();
     let secrets = key_locations(&snapshot.manifests);

@@ -1,4 +1,5 @@
-//! Builds an explanation from an object's state, the nodes' reports and related objects. Pure.
+//! Builds the explanation of an object from its status conditions, the nodes' reports and related Kubernetes resources.
+//! This module performs no I/O.
 
 use std::collections::BTreeSet;
 
@@ -19,47 +20,48 @@ use super::subject::{Subject, state_of};
 use crate::snapshot::{NamespaceSnapshot, Presence};
 use crate::warnings::unhealthy_conditions;
 
-/// Whether something is in the way.
+/// The conclusion of `why` about an object: whether it is healthy, is waiting, or needs manual intervention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Verdict {
-    /// Nothing is.
+    /// The object is ready or deliberately suspended.
     Fine,
-    /// It goes on by itself when its cause does.
+    /// The object is not healthy, but will recover automatically once the cause is resolved.
     Waits,
-    /// A person is needed.
+    /// The object is stalled or missing, and needs manual intervention.
     Stuck,
 }
 
-/// The answer about one object.
+/// The output of `why` for one object: its state, the cause with its evidence, and the remedy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Explanation {
     pub namespace: String,
-    /// `Kind/name`.
+    /// The object that is explained, as `Kind/name`.
     pub object: String,
     pub verdict: Verdict,
     pub state: Phase,
-    /// The reason of the condition.
+    /// The machine-readable reason of the status condition that makes the object unhealthy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The obstacle, or for a healthy object a statement that there is none.
+    /// A description of the object's problem or, for a healthy object, a statement that it has none.
     pub what: String,
-    /// The disruption rule that blocks, by its name.
+    /// The name of the safety rule that blocks the node's restart, if that is the problem.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
     pub evidence: Vec<String>,
     /// The suggested remedy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unblock: Option<String>,
-    /// When it is tried next.
+    /// A sentence that says when the blocked step will next be attempted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
 }
 
-/// Explains one object of the namespace.
+/// Explains the state of `subject`. For an unhealthy object, adds advice, and evidence from the nodes' `reports` and
+/// the `related` resources.
 pub(crate) fn explain(
     snapshot: &NamespaceSnapshot,
     reports: &Answers,
@@ -106,7 +108,7 @@ fn verdict(state: &ObjectState) -> Verdict {
     }
 }
 
-/// One line for an object without a problem, with its warnings.
+/// Returns a one-line description of a healthy object, including any warnings in its conditions.
 fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String {
     let warnings = unhealthy_conditions(manifests, subject)
         .into_iter()
@@ -149,7 +151,7 @@ fn add_advice(explanation: &mut Explanation, state: &ObjectState, rule: Option<R
     }
 }
 
-/// Everything that evidence is taken from.
+/// The data in which `why` looks for evidence about an unhealthy object.
 struct EvidenceContext<'a> {
     snapshot: &'a NamespaceSnapshot,
     reports: &'a Answers,
@@ -176,7 +178,7 @@ impl EvidenceContext<'_> {
         lines
     }
 
-    /// One line for each node that has refused the group's recovery document.
+    /// Returns a line of evidence for each node that has refused the group's recovery document.
     fn refused_recoveries(&self, name: &GroupName) -> impl Iterator<Item = String> {
         let id = self
             .snapshot
@@ -191,11 +193,12 @@ impl EvidenceContext<'_> {
         })
     }
 
-    /// Referenced objects that do not exist in the namespace.
+    /// Returns a line of evidence for each object that `subject` refers to but that does not exist in the namespace.
     fn missing_references(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
         let manifests = &self.snapshot.manifests;
         let mut needed = manifests.get(subject).map(|it| it.references()).unwrap_or_default();
-        // Founders may leave once the genesis is recorded.
+        // The objects named in the genesis count only while the Group waits for them, because founders may leave once
+        // the genesis is recorded.
         if let ObjectRef::Group(name) = subject
             && let Some(genesis) = manifests.groups.get(name).map(|it| &it.spec.genesis)
             && state.reason.as_deref() == Some(Reason::ReferenceMissing.as_str())
@@ -234,7 +237,7 @@ impl EvidenceContext<'_> {
         lines
     }
 
-    /// The problem with the node's pod, if any.
+    /// Describes the node's pod if it is missing or not ready. Returns `None` for a ready pod or an external node.
     fn pod(&self, name: &NodeName) -> Option<String> {
         let is_own = self
             .snapshot
@@ -267,7 +270,8 @@ impl EvidenceContext<'_> {
         Some(format!("Pod/{name}-0 is {phase}{restarts}{why}"))
     }
 
-    /// The problems that the node reports about its groups.
+    /// Returns a line of evidence for each group in which the node reports a problem, or a single line if the running
+    /// node could not be queried.
     fn groups(&self, name: &NodeName) -> Vec<String> {
         match self.reports.get(name).map(|answer| &answer.report) {
             None => vec![],
@@ -292,7 +296,8 @@ impl EvidenceContext<'_> {
         }
     }
 
-    /// The problems in another node's state or pod.
+    /// Describes the state and the pod of a node that the explained object may be waiting for. Returns no lines if that
+    /// node is healthy.
     fn node_problems(&self, name: &NodeName) -> Vec<String> {
         let object = ObjectRef::Node(name.clone());
         let Some(state) = state_of(&self.snapshot.manifests, &object).filter(|state| !state.is_ready()) else {
@@ -307,7 +312,7 @@ impl EvidenceContext<'_> {
         lines
     }
 
-    /// The nodes that the subject may be waiting for.
+    /// Returns the nodes that `subject` may be waiting for, such as the sealers of its groups.
     fn dependencies(&self, subject: &Subject, state: &ObjectState) -> BTreeSet<&NodeName> {
         let manifests = &self.snapshot.manifests;
         match subject {
@@ -317,7 +322,7 @@ impl EvidenceContext<'_> {
                 .into_iter()
                 .flat_map(|group| self.sealers(group))
                 .collect(),
-            // Any other state of a node has a cause of its own.
+            // A node waits for other sealers only if it is out of sync or its restart is blocked.
             ObjectRef::Node(name) if state.state == Phase::NotInSync || blocking_rule(manifests, subject).is_some() => {
                 let status = manifests.nodes.get(name).and_then(|node| node.status.as_ref());
                 let groups = status.into_iter().flat_map(|status| &status.groups);
@@ -327,7 +332,7 @@ impl EvidenceContext<'_> {
                     .filter(|other| *other != name)
                     .collect()
             }
-            // A change of trust waits for every node.
+            // A change of the trusted chain certificates waits for every node of the consortium.
             ObjectRef::Consortium(name) if state.state == Phase::NotInSync => {
                 let is_member = |agency: &str| {
                     manifests
@@ -342,7 +347,8 @@ impl EvidenceContext<'_> {
         }
     }
 
-    /// The sealers on the chain, or the founders while the chain has not been read.
+    /// Returns the names of a group's current sealers, or those in its genesis if the operator has not read the chain
+    /// yet.
     fn sealers(&self, group: &Group) -> Vec<&NodeName> {
         let on_chain = group
             .status

@@ -35,7 +35,8 @@ pub(crate) struct WhyArgs {
     pub object: Option<String>,
 }
 
-/// Explains; false when something is in the way.
+/// Prints an explanation of the named object, or of every unhealthy object. Returns false if an explained object is
+/// unhealthy, or if the recorded statuses are outdated.
 pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
     let snapshot = snapshot::read(&client, &scope).await?;
@@ -76,7 +77,7 @@ pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyh
     Ok(is_current && found.iter().all(|one| one.verdict == Verdict::Fine))
 }
 
-/// The explanations of the objects that are not as they should be, as problems.
+/// Explains every unhealthy object in the namespace, and converts each explanation into a problem for `doctor`.
 pub(crate) async fn findings(
     client: &Client,
     snapshot: &NamespaceSnapshot,
@@ -106,7 +107,7 @@ pub(crate) async fn findings(
     problems.collect()
 }
 
-/// The advice for a reason.
+/// Returns the suggested remedy for a status condition with this reason.
 pub(crate) fn remedy(reason: althing_operator::status::Reason) -> &'static str {
     advice::advice(reason.as_str()).unblock
 }
@@ -115,7 +116,7 @@ fn is_healthy(snapshot: &NamespaceSnapshot, subject: &Subject) -> bool {
     subject::state_of(&snapshot.manifests, subject).is_some_and(|state| state.is_ready())
 }
 
-/// Explains the objects. Nodes are asked only if one of them is unhealthy.
+/// Explains each of `subjects`. The nodes are queried only if at least one subject is unhealthy.
 async fn examine(client: &Client, snapshot: &NamespaceSnapshot, subjects: &[Subject]) -> Vec<Explanation> {
     let answers = if subjects.iter().all(|subject| is_healthy(snapshot, subject)) {
         Answers::new()
@@ -125,7 +126,8 @@ async fn examine(client: &Client, snapshot: &NamespaceSnapshot, subjects: &[Subj
     explain_all(client, snapshot, subjects, &answers).await
 }
 
-/// Evidence is fetched only for unhealthy objects.
+/// Explains each of `subjects`, using the nodes' `answers`. Related Secrets, volume claims and events are fetched only
+/// for unhealthy objects.
 async fn explain_all(
     client: &Client,
     snapshot: &NamespaceSnapshot,

@@ -1,11 +1,11 @@
-//! Explanations → text of at most 100 columns. Pure.
+//! Formats the explanations of `why` as text of at most 100 columns.
 
 use althing_cli::terminal::paint::{Painter, Style};
 use althing_cli::terminal::wrap::{WIDTH, field, wrap};
 
 use super::explain::{Explanation, Verdict};
 
-/// One block an object, an empty line between two.
+/// Formats each explanation as a paragraph. The paragraphs are separated by blank lines unless all objects are healthy.
 pub(crate) fn text(found: &[Explanation], paint: Painter) -> String {
     let blocks: Vec<String> = found.iter().map(|one| block(one, paint)).collect();
     // A healthy object takes one line.

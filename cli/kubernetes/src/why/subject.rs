@@ -1,4 +1,4 @@
-//! Which object is meant.
+//! Resolves the argument of `why` to the objects to explain, and summarises their states.
 
 use althing_cli::status::{ObjectState, object_state};
 use althing_crds::Kind;
@@ -11,15 +11,15 @@ use crate::snapshot::NamespaceSnapshot;
 use crate::target::Scope;
 use crate::warnings::unhealthy_conditions;
 
-/// One object of a namespace.
+/// The kind and name of an object that `why` explains.
 pub(crate) type Subject = ObjectRef;
 
-/// Every object, in the order of the kinds.
+/// Returns every Althing object in the namespace, ordered by kind.
 pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
     manifests.objects().map(|(object, _)| object).collect()
 }
 
-/// `None` if the object does not exist.
+/// Summarises the status conditions of `subject`. Returns `None` if the object does not exist.
 pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<ObjectState> {
     let it = manifests.get(subject)?;
     let found = object_state(it.metadata().generation, it.observed_generation(), it.conditions());
@@ -33,7 +33,8 @@ pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Opt
     )
 }
 
-/// The objects meant by `KIND/NAME` or `NAME`, in every namespace that has one.
+/// Finds the object that `text` names, as `KIND/NAME` or `NAME`, in each namespace. Fails if no namespace has it, or if
+/// the name is ambiguous within a namespace.
 pub(crate) fn find<'a>(
     snapshot: &'a [NamespaceSnapshot],
     text: &str,
