@@ -18,7 +18,8 @@ pub(crate) struct GlobalArgs {
 }
 
 impl GlobalArgs {
-    /// The arguments that make another command, in any folder, use the same state directory.
+    /// Returns the `--state` arguments that make another command use the same state directory, from any working
+    /// directory. The list is empty for the default directory.
     pub(crate) fn selectors(&self) -> Vec<String> {
         let state = self.state.as_ref().and_then(|it| std::path::absolute(it).ok());
         state

@@ -175,7 +175,7 @@ impl Backend for LocalBackend {
     }
 }
 
-/// Lists the nodes by their folders, so that stopped nodes are included.
+/// Lists the nodes that have a directory in `folder`, sorted by name. Stopped nodes are included.
 fn configured_nodes(folder: &Path) -> anyhow::Result<Vec<ConfiguredNode>> {
     if !folder.exists() {
         return Ok(vec![]);

@@ -1,4 +1,4 @@
-//! Where the node's binary is.
+//! Locates the `althing-node` executable.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use althing_local_edge::NODE_BINARY;
 use anyhow::{Context, bail};
 
-/// The named one, else the one beside this program, else the first on PATH.
+/// Returns the path of the `althing-node` executable: `named` if given, otherwise the file next to this program, and
+/// otherwise the first on `PATH`. Fails if it does not exist.
 pub(crate) fn find(named: Option<&Path>) -> anyhow::Result<PathBuf> {
     if let Some(path) = named {
         return if path.is_file() {

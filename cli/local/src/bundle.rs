@@ -19,7 +19,7 @@ use serde_json::Value;
 use crate::args::GlobalArgs;
 use crate::{state, up};
 
-/// Commands for bundles on this machine, where manifests are in a folder.
+/// The subcommands that export, inspect, compare and import bundles, working on a folder of manifests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
@@ -52,7 +52,7 @@ pub(crate) enum Command {
     },
 }
 
-/// The location of the manifests on this machine.
+/// The arguments that select the folder of manifests and the namespace for a `bundle` subcommand.
 #[derive(Debug, Args)]
 pub(crate) struct FolderArgs {
     /// The folder of manifests that is given to `althing up`

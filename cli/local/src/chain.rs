@@ -21,7 +21,7 @@ pub(crate) async fn fetch_chains(
     let mut chains: BTreeMap<GroupName, ChainView> = BTreeMap::new();
     for node in running(view, namespace)? {
         for group in &node.process.groups {
-            // A node that is just starting answers nothing, or that it has no such group yet.
+            // A node that is still starting does not respond, or does not know the group yet.
             let Ok(answer) = post(&node, group.id, &rpc::state_request()).await else {
                 continue;
             };
@@ -34,7 +34,7 @@ pub(crate) async fn fetch_chains(
     Ok(chains)
 }
 
-/// The status of each running node. Omits nodes that do not respond.
+/// Fetches the status report of each running node in the namespace. Omits nodes that do not respond.
 pub(crate) async fn fetch_reports(
     view: &LocalView,
     namespace: &Namespace,
@@ -72,7 +72,8 @@ pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]
     Ok(())
 }
 
-/// Submits the transactions of one account in one group; `None` if the node does not run the group.
+/// Signs the governance transactions of one account in one group, and submits them to `node`. Returns `None` if the
+/// node does not run that group.
 async fn submit_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<anyhow::Result<()>> {
     let group = acts.first()?.chain.group;
     let runs = node.process.groups.iter().any(|member| member.id == group);
@@ -89,7 +90,8 @@ fn running(view: &LocalView, namespace: &Namespace) -> anyhow::Result<Vec<LocalN
     Ok(nodes.filter(|node| node.pid.is_some()).collect())
 }
 
-/// Asks as an administrator, whom a node answers also when it is no member.
+/// Posts a JSON-RPC request to one of a node's groups. It uses the admin token, because a node serves administrators
+/// even when it is not a member of the group.
 async fn post(node: &LocalNode, group: GroupId, request: &Value) -> anyhow::Result<Value> {
     let ports = &node.process.ports;
     NodeClient::new(ports.rpc, ports.metrics)?

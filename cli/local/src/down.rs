@@ -29,17 +29,18 @@ pub(crate) struct Options {
 #[derive(Serialize)]
 struct Report {
     stopped: Vec<String>,
-    /// The number of bridges' agents among the stopped processes.
+    /// The number of bridge agents that were stopped, or `None` if there were none.
     #[serde(skip_serializing_if = "Option::is_none")]
     agents: Option<NonZeroUsize>,
     unreaped: Vec<u32>,
     deleted: bool,
-    /// The deleted nodes whose databases are left.
+    /// The deleted nodes whose external databases still exist, as `NAMESPACE/NAME`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     stores: Vec<String>,
 }
 
-/// Stops, and deletes when asked to.
+/// Stops every node and bridge agent of the state directory. With `--delete`, also removes that directory with all keys
+/// and data. Returns true on success.
 pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
     if !LocalView::new(&directory).layout().format().is_file() {
@@ -54,7 +55,7 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     }
     let mut progress = Progress::new();
     progress.waiting("stopping nodes");
-    // Stopping starts nothing, so which binary it would be does not matter.
+    // No node is started here, so the path of the executable does not matter.
     let mut edge = LocalEdge::open(LocalSettings::new(&directory, althing_local_edge::NODE_BINARY))?;
     let stopped = edge.stop_all()?;
     let mut stores = vec![];
@@ -84,7 +85,8 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     Ok(true)
 }
 
-/// A state that cannot be read must still be deletable, so it names none.
+/// Returns the nodes that use an external database, as `NAMESPACE/NAME`. Read errors are ignored, so that a damaged
+/// state directory can still be deleted.
 fn nodes_with_stores(view: &LocalView) -> Vec<String> {
     let mut nodes = vec![];
     for namespace in view.namespaces().unwrap_or_default() {
@@ -111,7 +113,8 @@ fn summary(report: &Report, directory: &Path) -> String {
     format!("{} nodes{agents} stopped; {rest}\n{stores}", report.stopped.len())
 }
 
-/// Lines about the deployed bridges. An agent gets its folder at the deployment, and keeps it when its Bridge is left out.
+/// Returns a warning for each deployed bridge whose agent keys would be deleted with the state directory. Bridges are
+/// found by their agents' folders, which are created at deployment and remain even if the Bridge's manifest is removed.
 fn bridge_warnings(view: &LocalView) -> String {
     let mut lines = BTreeSet::new();
     for namespace in view.namespaces().unwrap_or_default() {

@@ -1,9 +1,12 @@
-//! A group seals on demand, so its first blocks need a transaction each: one that changes nothing, from an account nobody
-//! keeps.
+//! Sends the transactions with which `up` verifies that a new group produces blocks.
 //!
-//! Block 1 alone shows that leader and voters agree once. Block 2 has another leader, builds on a block of the group's own
-//! making and is voted for over the same connections, so a group that has made it goes on. Where the ledger is that high
-//! already, nothing is sent. A group that admits no such account gets a read of its governance state, signed by an agency.
+//! A group seals blocks only on demand, so each of its first blocks needs a transaction. This module sends one without
+//! any effect, from a throwaway account. If the group does not admit such accounts, it gets a call that reads its
+//! governance state, signed by an agency.
+//!
+//! Block 1 shows only that the leader and the voters can agree once. Block 2 has a different leader, builds on a block
+//! that the group produced, and reuses the same connections, so it shows that the group can continue. Nothing is sent
+//! to a group that already has two blocks.
 
 use alloy_primitives::{Address, Bytes};
 use althing_governance::abi;
@@ -17,15 +20,18 @@ use anyhow::Context;
 
 use crate::rpc::NodeClient;
 
-/// The height `up` brings every group to.
+/// The block height that `up` waits for in every group, as evidence that its consensus works.
 pub(crate) const HEIGHT: u64 = 2;
 
-/// Sends the transaction to a group that has so many blocks.
+/// Sends an empty transfer from a throwaway account, so that the group produces a block. `height` is the group's
+/// current height.
 pub(crate) async fn send(client: &NodeClient, genesis: &Genesis, height: u64) -> anyhow::Result<()> {
     submit(client, genesis, signed_transfer(genesis, height)?).await
 }
 
-/// The same with an agency's governance key, whose calls of the governance contract pass if it has a seat or keeps a list.
+/// Sends a transaction that only reads the governance contract, signed with an agency's governance `key`, so that the
+/// group produces a block. A group that restricts senders still accepts it if the agency has a committee seat or
+/// maintains a permission list.
 pub(crate) async fn send_as(
     client: &NodeClient,
     genesis: &Genesis,
@@ -54,7 +60,7 @@ async fn submit(client: &NodeClient, genesis: &Genesis, transaction: SignedTrans
     rpc::parse_submission(&answer, 1).context("send a transaction")
 }
 
-/// A transfer of nothing to the zero address.
+/// Builds a zero-value transfer to the zero address, signed with a newly generated throwaway key.
 fn signed_transfer(genesis: &Genesis, height: u64) -> anyhow::Result<SignedTransaction> {
     let kind = KeyKind::new(KeyPurpose::Account, genesis.cryptography);
     let key = entropy::with_entropy(|entropy| PrivateKey::generate(kind, entropy))?;

@@ -1,4 +1,4 @@
-//! `althing logs`: the end of a node's log, and the lines that follow.
+//! `althing logs`: prints the end of a node's log, and optionally follows it.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -16,9 +16,10 @@ use crate::args::GlobalArgs;
 use crate::doctor::log::{files, written_last};
 use crate::state;
 
-/// The pause between two reads of `--follow`.
+/// The pause between two checks for new log lines with `--follow`.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Bytes at the end of a file in which the last lines are sought.
+/// The maximum number of bytes that are read from a log file at once. The lines for `--tail` are taken from this many
+/// bytes at its end.
 const TAIL_BYTES: u64 = 16 << 20;
 
 #[derive(Debug, Args)]
@@ -30,7 +31,7 @@ pub(crate) struct Options {
     namespace: Option<String>,
 }
 
-/// Also works for a node that has stopped.
+/// Prints the last lines of a node's log and, with `--follow`, new lines as they appear. The node need not be running.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let view = LocalView::new(&state::directory(global)?);
     let namespace = state::namespace(&view, options.namespace.as_deref())?;
@@ -64,7 +65,7 @@ fn last_lines(text: &str, count: usize) -> String {
 
 struct Tail {
     file: PathBuf,
-    /// Of the first byte that was not read.
+    /// The position of the first byte in the file that has not been read yet.
     offset: u64,
 }
 
@@ -74,7 +75,7 @@ impl Tail {
         Self { file, offset }
     }
 
-    /// The whole lines that were added.
+    /// Returns the complete lines that were appended to the file since the last read.
     fn read(&mut self) -> anyhow::Result<String> {
         let Self { file, offset } = self;
         if !file.exists() {

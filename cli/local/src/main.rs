@@ -1,6 +1,18 @@
 //! The program `althing`, which runs consortium ledgers as processes on this machine.
 //!
-//! It implements the backend of `althing-cli` over a state directory, and adds the commands that only a machine has, such as `up` and `down`.
+//! Keys, configuration and data are kept in a *state directory*. This crate implements the backend of `althing-cli`
+//! over that directory, and adds the commands that exist only outside Kubernetes, such as `up` and `down`. No operator
+//! runs in the background, so manifests are reconciled only while a command runs.
+//!
+//! # Modules
+//!
+//! - `args` and `program` define the options that this program adds to the shared commands.
+//! - `state` locates the state directory, and `binary` the node's executable.
+//! - `backend` implements the `Backend` trait, using `namespace` to read a namespace and `rpc` to query its nodes.
+//! - `up` applies manifests. It uses `chain` to read governance state and submit votes, and `first_block` to check that
+//!   a new group produces blocks.
+//! - `doctor` adds the checks of files and processes.
+//! - `down`, `bundle`, `logs` and `sdk` implement the commands of those names.
 
 mod args;
 mod backend;

@@ -30,23 +30,24 @@ use crate::args::GlobalArgs;
 use crate::rpc::{self, NodeClient};
 use crate::{state, up};
 
-/// The folder of ABI files, beside the manifests.
+/// The name of the directory, next to the manifest files, that holds contracts' ABI files.
 const CONTRACTS: &str = "contracts";
 
-/// Files with the times of their last change.
+/// The manifest files with their modification times, used to detect when the cached manifests are outdated.
 type Versions = Vec<(PathBuf, Option<SystemTime>)>;
-/// A genesis with the time of its file.
+/// A cached genesis, with the modification time of the file that it was read from.
 type Recorded = (Option<SystemTime>, Arc<Genesis>);
 type Declared = Result<Arc<NamespaceManifests>, Gap>;
 
-/// A namespace of this machine. Its nodes serve plain HTTP on loopback.
+/// The backend through which commands access one namespace whose nodes run as processes on this machine. The nodes are
+/// reached over plain HTTP on the loopback interface.
 #[derive(Debug)]
 pub(crate) struct LocalBackend {
     pub(crate) local: LocalView,
     pub(crate) namespace: Namespace,
-    /// Manifests to use instead of those of the last `up`.
+    /// The path of the manifests to use instead of those of the last `up`, if the user has given one.
     source: Option<PathBuf>,
-    /// The node's program, if `--node-binary` names it.
+    /// The path of the `althing-node` executable, if it was given with `--node-binary`.
     pub(crate) node_binary: Option<PathBuf>,
     /// The settings and the time limit for applying manifests. Only the founding commands have them.
     pub(crate) apply: Option<(LocalSettings, Duration)>,
@@ -56,7 +57,8 @@ pub(crate) struct LocalBackend {
 }
 
 impl LocalBackend {
-    /// The namespace that is asked for, else the only one. Fails if the state directory has none.
+    /// Opens the named namespace of the state directory, or its only namespace if `namespace` is `None`. Fails if there
+    /// is no such namespace or the choice is ambiguous.
     pub(crate) fn open(global: &GlobalArgs, namespace: Option<&str>) -> anyhow::Result<Self> {
         let local = LocalView::new(&state::directory(global)?);
         let namespace = state::namespace(&local, namespace)?;
@@ -76,7 +78,8 @@ impl LocalBackend {
         })
     }
 
-    /// Uses these manifests instead of those of the last `up`. Fails if they cannot be read.
+    /// Makes the backend use the manifests at `source`, if given, instead of those of the last `up`. Fails if they
+    /// cannot be read.
     pub(crate) fn with_manifests(self, source: Option<&Path>) -> anyhow::Result<Self> {
         source.map(up::read).transpose()?;
         let source = source.map(Path::to_owned);
@@ -88,7 +91,8 @@ impl LocalBackend {
         self.source.clone().or_else(recorded)
     }
 
-    /// Parses the manifests again only after a change: checking them takes longer than the rest of a look.
+    /// Returns the namespace's manifests from `source`. The result is cached until a file changes, because validating
+    /// the manifests takes longer than the rest of a status query.
     fn declared(&self, source: &Path) -> Declared {
         let unreadable = |error| Gap::Manifests(describe_error(&error));
         let files = manifest_files(source).map_err(unreadable)?;
@@ -119,7 +123,8 @@ impl LocalBackend {
         kept.get(group).map(|(_, genesis)| Arc::clone(genesis))
     }
 
-    /// The groups of the nodes' manifests, then those with a recorded genesis, then those that only a node's files know.
+    /// Collects the namespace's groups by id. In order of precedence, these are the groups that the manifests assign to
+    /// nodes, those with a recorded genesis, and those that a node runs without a manifest.
     fn groups(
         &self,
         nodes: &[LocalNode],
@@ -156,7 +161,8 @@ impl LocalBackend {
         groups
     }
 
-    /// The certificates of clients and listeners, which no status holds.
+    /// Reads the PEM certificates of the agencies' clients and the nodes' listeners from the state directory, because
+    /// no object's status contains them.
     fn certificate_files(&self, index: &NamespaceIndex, nodes: &[LocalNode]) -> Vec<(Identity, String)> {
         let agencies = index
             .own
@@ -297,7 +303,8 @@ impl LocalBackend {
     }
 }
 
-/// The nodes and accounts of a local namespace, without the changes that its manifests declare.
+/// Reads the nodeIDs and governance accounts of a namespace from the state directory. The index's declared and
+/// requested changes are left empty.
 pub(crate) fn read_index(local: &LocalView, namespace: &Namespace) -> anyhow::Result<NamespaceIndex> {
     let nodes = local.processes(namespace)?.into_iter().map(|node| node.process);
     let mut index = NamespaceIndex {
@@ -309,7 +316,7 @@ pub(crate) fn read_index(local: &LocalView, namespace: &Namespace) -> anyhow::Re
         namespace: namespace.clone(),
         remedy: "start them with althing up",
     };
-    // Partners have neither a process nor a key here.
+    // External agencies and nodes have neither a process nor a key here, so they are known only from their statuses.
     for status in local.statuses(namespace)? {
         match status.object {
             ObjectRef::Agency(name) => index

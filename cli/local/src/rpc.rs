@@ -14,13 +14,13 @@ use anyhow::{Context, bail};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// How long one answer may take.
+/// The default time limit for a request to a node.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(3);
-/// Bytes an answer may have.
+/// The maximum size of a node's response, in bytes.
 const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 const USER_AGENT: &str = "althing";
 
-/// One node's listeners.
+/// An HTTP client for the JSON-RPC and metrics ports of one node on this machine.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeClient {
     http: Client,
@@ -30,22 +30,24 @@ pub(crate) struct NodeClient {
 }
 
 impl NodeClient {
-    /// A client of the node with these ports on this machine.
+    /// Creates a client for the node that listens on these loopback ports, with the default timeout and no admin token.
     pub(crate) fn new(rpc_port: u16, metrics_port: u16) -> anyhow::Result<Self> {
         Self::with_timeout(rpc_port, metrics_port, TIMEOUT)
     }
 
-    /// A client that shows the admin token if there is one. A group with a permission read, or one that the node has left, answers no other.
+    /// Creates a client for `node` that sends the node's admin token, if it has one. The token is needed for a group
+    /// that restricts the `read` permission, or that the node has left.
     pub(crate) fn reader(node: &LocalNode) -> anyhow::Result<Self> {
         Ok(Self::new(node.process.ports.rpc, node.process.ports.metrics)?.with_any_admin_token(node))
     }
 
-    /// A client for requests that take longer.
+    /// Creates a client for the node that listens on these loopback ports, with a custom time limit for each request.
     pub(crate) fn with_timeout(rpc_port: u16, metrics_port: u16, timeout: Duration) -> anyhow::Result<Self> {
         Ok(Self::over(http_client(timeout)?, rpc_port, metrics_port))
     }
 
-    /// As [`Self::reader`], with the open connections of `http`.
+    /// Creates a client for `node` that shares the connection pool of `http`. Like [`Self::reader`], it sends the
+    /// node's admin token if there is one.
     pub(crate) fn sharing(http: &Client, node: &LocalNode) -> Self {
         let ports = node.process.ports;
         Self::over(http.clone(), ports.rpc, ports.metrics).with_any_admin_token(node)
@@ -60,20 +62,23 @@ impl NodeClient {
         }
     }
 
-    /// The same client, which shows the admin token of this node.
+    /// Makes the client send the admin token of `node` with each JSON-RPC request. Requests fail if the token file
+    /// cannot be read.
     pub(crate) fn with_admin_token(self, node: &LocalNode) -> Self {
         let token_file = Some(node.folder.join("data").join(ADMIN_TOKEN_FILE));
         Self { token_file, ..self }
     }
 
-    /// As [`Self::with_admin_token`] if the node has one: neither a group's allowlist nor `limit_req` refuses an administrator.
+    /// Makes the client send the admin token of `node`, but only if the token file exists. An administrator is exempt
+    /// from a group's allowlist and from the rate limit `limit_req`.
     pub(crate) fn with_any_admin_token(self, node: &LocalNode) -> Self {
         let mut client = self.with_admin_token(node);
         client.token_file.take_if(|file| !file.is_file());
         client
     }
 
-    /// Calls a method of FISCO's at `/`, or of Ethereum's at `/group/<id>`.
+    /// Calls a JSON-RPC method and deserialises its result. `path` is `/` for FISCO's methods and `/group/<id>` for
+    /// Ethereum's. A JSON-RPC error is returned as an error.
     pub(crate) async fn call<T: DeserializeOwned>(&self, path: &str, method: &str, params: Value) -> anyhow::Result<T> {
         let body = jsonrpc::request(method, params);
         let answer: Value = self.post(path, &body).await.with_context(|| format!("call {method}"))?;
@@ -83,7 +88,8 @@ impl NodeClient {
         jsonrpc::result(&answer).with_context(|| format!("read the answer of {method}"))
     }
 
-    /// Posts a request, or a batch of them, as it is.
+    /// Posts a complete JSON-RPC request or batch, and deserialises the whole response without checking it for JSON-RPC
+    /// errors.
     pub(crate) async fn post<T: DeserializeOwned>(&self, path: &str, body: &Value) -> anyhow::Result<T> {
         let url = format!("{}{path}", self.rpc);
         let mut request = Request::builder().uri(&url).header("user-agent", USER_AGENT);
@@ -101,14 +107,14 @@ impl NodeClient {
         serde_json::from_slice(response.body()).with_context(|| format!("read the answer of {url}"))
     }
 
-    /// Whether `/readyz` succeeds for these groups, and its body.
+    /// Queries the node's `/readyz` endpoint for `groups`. Returns whether the node is ready, and the response body.
     pub(crate) async fn readiness(&self, groups: &BTreeSet<GroupId>) -> anyhow::Result<(bool, String)> {
         let ids: Vec<_> = groups.iter().map(ToString::to_string).collect();
         let url = format!("{}/readyz?among={}", self.metrics, ids.join(","));
         get(&self.http, &url).await.with_context(|| format!("ask {url}"))
     }
 
-    /// `/metrics`.
+    /// Fetches and parses the node's Prometheus metrics.
     pub(crate) async fn metrics(&self) -> anyhow::Result<Vec<Sample>> {
         let url = format!("{}/metrics", self.metrics);
         let (_, text) = get(&self.http, &url).await.with_context(|| format!("ask {url}"))?;

@@ -1,4 +1,5 @@
-//! `althing sdk`: the folder of an agency of this machine.
+//! `althing sdk`: collects the credentials and node addresses for an agency's applications from the state directory,
+//! and writes them to a folder.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

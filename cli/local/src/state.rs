@@ -1,4 +1,4 @@
-//! Where the state directory is, and which namespace of it is meant.
+//! Locates the state directory, and selects the namespace in it that a command acts on.
 
 use std::path::PathBuf;
 
@@ -8,7 +8,8 @@ use anyhow::{Context, bail};
 
 use crate::args::GlobalArgs;
 
-/// `--state`, else the XDG base directory for state, else the one it defaults to.
+/// Returns the absolute path of the state directory: `--state` if given, otherwise `$XDG_STATE_HOME/althing`, and
+/// otherwise `~/.local/state/althing`.
 pub(crate) fn directory(global: &GlobalArgs) -> anyhow::Result<PathBuf> {
     let path = global
         .state
@@ -18,7 +19,8 @@ pub(crate) fn directory(global: &GlobalArgs) -> anyhow::Result<PathBuf> {
     std::path::absolute(&path).with_context(|| format!("find {}", path.display()))
 }
 
-/// The namespace of this machine that is asked for, else the only one.
+/// Returns the namespace `wanted`, or the state directory's only namespace if `wanted` is `None`. Fails if there is no
+/// such namespace or the choice is ambiguous.
 pub(crate) fn namespace(local: &LocalView, wanted: Option<&str>) -> anyhow::Result<Namespace> {
     let known = local.namespaces()?;
     let names = || known.iter().map(Namespace::as_str).collect::<Vec<_>>().join(", ");

@@ -1,4 +1,4 @@
-//! Certificates: dates, chain, key.
+//! Checks a node's certificate files: their validity periods, their chain of trust, and that they match the node's key.
 
 use std::fs;
 use std::path::Path;
@@ -15,9 +15,9 @@ use x509_parser::prelude::X509Certificate;
 
 use super::snapshot::NodeSnapshot;
 
-/// A certificate that ends sooner gets a warning: it should have been renewed.
+/// The remaining lifetime below which `doctor` warns about a certificate, because it should have been renewed by then.
 const EXPIRY_WARNING: SignedDuration = SignedDuration::from_hours(14 * 24);
-/// Bytes of a certificate or key file.
+/// The maximum size of a certificate or key file that `doctor` reads, in bytes.
 const FILE_MAX: u64 = 1024 * 1024;
 
 pub(super) fn examine(snapshot: &NodeSnapshot<'_>, now: Timestamp) -> Vec<Finding> {
@@ -38,7 +38,8 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, now: Timestamp) -> Vec<Findin
     findings.into_iter().map(with_command).collect()
 }
 
-/// The paths of the node's certificates and key. An unreadable `config.ini` gives the defaults: the node reports that error itself.
+/// Reads the paths of a node's certificates and key from the `config.ini` in `folder`. Returns the defaults if that
+/// file is unreadable, because the node reports that error itself.
 fn security(folder: &Path) -> NetworkSecurity {
     let file = folder.join("config.ini");
     let config = fs::read_to_string(&file).ok();
@@ -77,7 +78,8 @@ fn read(node: &str, path: &Path) -> Result<String, Finding> {
     })
 }
 
-/// The file in the form in which the node reads it; as it is if that fails, so that its examination says why.
+/// Converts the content of a key or certificate file to unencrypted PEM, as the node does. If that fails, returns the
+/// content unchanged, so that the later checks report what is wrong with it.
 fn as_read(path: &Path, file: &[u8]) -> String {
     let plain = if path.extension().is_some_and(|it| it == "key") {
         let passphrase = fs::read(path.with_added_extension(althing_key_files::PASSPHRASE)).ok();
@@ -88,7 +90,8 @@ fn as_read(path: &Path, file: &[u8]) -> String {
     plain.unwrap_or_else(|_| String::from_utf8_lossy(file).into_owned())
 }
 
-/// Calls `visit` with every certificate of a file, the leaf first.
+/// Calls `visit` with each certificate in the PEM `text`, in order (for a chain, the leaf first). Returns the number of
+/// certificates.
 fn for_each_certificate(text: &str, mut visit: impl FnMut(&X509Certificate<'_>)) -> anyhow::Result<usize> {
     let mut count = 0;
     for pem in Pem::iter_from_buffer(text.as_bytes()) {
@@ -148,12 +151,12 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
     }
 }
 
-/// Certificate dates have a resolution of one second.
+/// Removes the fractional seconds from a timestamp, to match the resolution of certificate dates.
 fn truncate_to_seconds(moment: Timestamp) -> Timestamp {
     Timestamp::from_second(moment.as_second()).unwrap_or(moment)
 }
 
-/// A certificate with the bytes it was read from, over which it is signed.
+/// A parsed X.509 certificate with its DER encoding, which is needed to verify its signature.
 struct ParsedCertificate<'a> {
     der: &'a [u8],
     certificate: X509Certificate<'a>,
@@ -176,7 +179,8 @@ impl<'a> ParsedCertificate<'a> {
     }
 }
 
-/// Whether the leaf leads to a trusted chain certificate.
+/// Reports a problem if the node's certificate in `bundle` does not chain to one of the `trusted` root certificates.
+/// Each pair holds a file's path and its PEM text.
 fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&Path, &str)) -> Option<Finding> {
     let [bundle, trusted] =
         [bundle, trusted].map(|text| Pem::iter_from_buffer(text.as_bytes()).flatten().collect::<Vec<_>>());
@@ -187,7 +191,7 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
         return None;
     }
     let mut current = certificates.first()?;
-    // A path is never longer than the bundle.
+    // A certification path cannot be longer than the number of certificates in the file.
     for _ in 0..certificates.len() {
         if roots.iter().any(|root| current.is_signed(root)) {
             return None;
@@ -216,7 +220,8 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
     ))
 }
 
-/// Whether certificate, key and the node's recorded identity are one.
+/// Checks that the node's private key is readable, matches its certificate, and corresponds to its recorded `node_id`.
+/// Each pair holds a file's path and its PEM text.
 fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret, key): (&Path, &str)) -> Vec<Finding> {
     let location = |file: &Path| format!("{node}, {}", file.display());
     let file = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();

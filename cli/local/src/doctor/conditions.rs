@@ -1,10 +1,13 @@
-//! A finding for every condition of the last `althing up` that is not well, unless the nodes tell better now.
+//! Reports the unhealthy status conditions that the last `althing up` recorded, unless the running nodes supply more
+//! recent information.
 
 use althing_cli::doctor::{Finding, Symptom, UP};
 use althing_cli::status::NamespaceStatus;
 use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason};
 
-/// Whether the other checks measure this anew. A status on a machine is as old as the last `up`, which often ends while nodes start.
+/// Returns whether other `doctor` checks get current information about `reason` from the nodes. A recorded condition
+/// with such a reason is unreliable, because it dates from the last `up`, which often ends while nodes are still
+/// starting.
 const fn is_measured(reason: Reason) -> bool {
     use Reason::{
         ConsensusStalled, Fenced, Forked, Halted, Joining, Moving, NoFaultTolerated, NoQuorum, NotInSync, NotObserved,
@@ -22,7 +25,8 @@ const fn is_measured(reason: Reason) -> bool {
     )
 }
 
-/// `found` are the findings so far, some of which quote a condition with better advice.
+/// Returns a finding for each recorded unhealthy condition that may still apply. Conditions that a finding in `found`
+/// already quotes, with more specific advice, are skipped.
 pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
     let mut findings = vec![];
     for recorded in statuses {
@@ -54,7 +58,7 @@ pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found
 }
 
 fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Condition) -> bool {
-    // Votes that were missing then may have come since.
+    // Votes that were missing at the last `up` may have been cast since.
     let is_decided = |name| {
         let is_read = status
             .groups
@@ -65,7 +69,7 @@ fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Co
     };
     match &recorded.object {
         ObjectRef::Group(name) if condition.reason == Reason::ChainDiffers => is_decided(name),
-        // Its agents are asked anew.
+        // A bridge's agents have just been queried, and their reports supersede all but these reasons.
         ObjectRef::Bridge(_) => !matches!(
             condition.reason,
             Reason::ReferenceMissing | Reason::AwaitingAccount | Reason::NotPermitted

@@ -1,4 +1,4 @@
-//! Whether the node can write.
+//! Checks that a node's folders are writable and have enough free space.
 
 use std::fs;
 use std::io::{self, Write};
@@ -9,7 +9,8 @@ use rustix::fs::{StatVfsMountFlags, statvfs};
 
 use super::snapshot::NodeSnapshot;
 
-/// Below this a node is about to stop: RocksDB needs room for compactions.
+/// The free space below which `doctor` warns, in bytes. A node with less is about to stop, because RocksDB needs room
+/// for compactions.
 const LOW_BYTES: u64 = 512 * 1024 * 1024;
 
 pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
@@ -61,7 +62,7 @@ fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
     })
 }
 
-/// Writes as much as shows a full disk, and takes it away again.
+/// Tests whether `folder` is writable and its disk has room, by writing and syncing a small file and then removing it.
 fn try_to_write(folder: &Path) -> io::Result<()> {
     let path = folder.join(format!(".althing-doctor-{}", std::process::id()));
     let write = || {

@@ -10,10 +10,11 @@ use anyhow::Context;
 
 use super::snapshot::NodeSnapshot;
 
-/// Set if the file differed from block 0 when the node started.
+/// The name of the gauge that is non-zero if a group's genesis file differed from block 0 when the node started.
 const DIFFERS: &str = "althing_genesis_differs";
 
-/// Compares the file with the recorded genesis. The metric also reveals a difference that was corrected after the start.
+/// Reports a problem if the node's genesis file for `group` differs from the recorded genesis. Warns if the file is
+/// correct now, but the node's metrics show that it differed from block 0 at startup.
 pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Option<Finding> {
     let id = group.id.to_string();
     let location = format!("{}, group {id}", snapshot.name());
@@ -44,7 +45,8 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
     ).mended_by(UP))
 }
 
-/// The differences between file and record; an error if either cannot be read.
+/// Returns the fields in which the genesis `file` differs from the group's recorded genesis. Fails if either cannot be
+/// read.
 fn compare(
     snapshot: &NodeSnapshot<'_>,
     group: &ProcessGroup,

@@ -1,17 +1,19 @@
-//! The end of a node's log, for findings.
+//! Finds and reads the end of a node's log, for `doctor` and `logs`.
+//!
+//! There are two sources: the log files that the node writes, and the file that captures the output of its process.
 
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
-/// Bytes of a log's end that are searched.
+/// The number of bytes that are read from the end of a log file.
 const TAIL_BYTES: u64 = 256 * 1024;
 
 /// Prefix of the line that a node prints when it fails to start.
 const START_ERROR: &str = "althing-node: ";
 
-/// The last `count` lines of a node's output or of its newest log, whichever was written last. After a failed start, only the
-/// line with the error.
+/// Returns the last `count` lines of a node's newest log or of its captured `output`, whichever was written last. If
+/// the node failed to start, returns only the line with the error.
 pub(super) fn last_lines(folder: &Path, output: &Path, count: usize) -> String {
     let text = tail(&written_last(folder, output));
     match text.lines().next_back() {
@@ -20,21 +22,23 @@ pub(super) fn last_lines(folder: &Path, output: &Path, count: usize) -> String {
     }
 }
 
-/// A node's newest log or the file that captures its output, whichever has the later lines.
+/// Returns the path of the newest log in the node's `folder` or of its captured `output`, whichever is non-empty and
+/// was modified last.
 pub(crate) fn written_last(folder: &Path, output: &Path) -> PathBuf {
     let written = |file: &Path| fs::metadata(file).ok().filter(|it| it.len() > 0)?.modified().ok();
     let last = files(folder, output).max_by_key(|file| written(file));
     last.unwrap_or_else(|| output.to_owned())
 }
 
-/// A node's newest log, if it has one, and the file that captures its output.
+/// Returns the path of the newest log in the node's `folder`, if there is one, followed by the path of its captured
+/// `output`.
 pub(crate) fn files(folder: &Path, output: &Path) -> impl Iterator<Item = PathBuf> {
     newest(&folder.join("log"), output)
         .into_iter()
         .chain([output.to_owned()])
 }
 
-/// Whether these last lines hold a possible cause of the node's end.
+/// Returns whether these log lines contain an error that may explain why the node exited.
 pub(super) fn names_failure(lines: &str) -> bool {
     let signs = [START_ERROR, "ERROR", "panicked", "fatal", "memory allocation"];
     signs.iter().any(|sign| lines.contains(sign))

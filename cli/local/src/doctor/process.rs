@@ -27,7 +27,8 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     }
 }
 
-/// Readiness is served on the metrics port, so it does not prove that the RPC port works.
+/// Reports a ready node whose RPC port does not respond. Readiness is served on the metrics port, so it does not prove
+/// that the RPC port works.
 fn refuses_clients(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
     let unreachable = snapshot.report.unreachable.as_ref()?;
     let port = snapshot.node.process.ports.rpc;
@@ -101,13 +102,15 @@ pub(super) fn isolated(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
     })
 }
 
-/// False for the only node of its consortium.
+/// Returns whether the node is expected to have peers. This is false only if its `nodes.json` lists none, as for the
+/// only node of a consortium.
 fn has_peers(snapshot: &NodeSnapshot<'_>) -> bool {
     let text = std::fs::read_to_string(snapshot.node.folder.join("nodes.json")).unwrap_or_default();
     !althing_types::config::parse_nodes_json("nodes.json", &text).is_ok_and(|peers| peers.is_empty())
 }
 
-/// Groups that the node should run and does not, although it answers otherwise.
+/// Reports the groups that the manifests assign to the node, but that an administrator has stopped or removed there
+/// with `stopGroup` or `removeGroup`.
 pub(super) fn stopped_groups(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     let is_stopped = |member: &&MemberState| {
         let record = snapshot

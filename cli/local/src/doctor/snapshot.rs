@@ -4,7 +4,8 @@ use althing_cli::metrics::{Sample, named};
 use althing_cli::status::{Answer, NodeState};
 use althing_local_edge::{Layout, LocalNode};
 
-/// A node under examination.
+/// The data that `doctor` examines for one node on this machine: its process record, status, metrics and file
+/// locations.
 pub(super) struct NodeSnapshot<'a> {
     pub node: &'a LocalNode,
     pub report: &'a NodeState,

@@ -1,4 +1,5 @@
-//! Waiting until the agents of bridges have read their chains, and noticing those that were stopped.
+//! Waits for bridge agents to catch up with their chains during `up`, and finds agents whose Bridge is no longer
+//! declared.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -12,7 +13,10 @@ use crate::namespace;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Whether there are any agents. One that is late or has a problem is no error here: the Bridge's conditions then name it.
+/// Waits up to `timeout` for the bridge agents to start, and to apply the changes that need no external signer. Returns
+/// whether any agents exist on this machine.
+///
+/// A slow or failing agent is not an error here, because the Bridge's conditions report it.
 pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {
     let started = Instant::now();
     let clients = namespace::clients(view)?;
@@ -28,7 +32,7 @@ pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Pro
     }
 }
 
-/// The bridges, as `NAMESPACE/NAME`, that have agents here and are not among the manifests.
+/// Returns the bridges, as `NAMESPACE/NAME`, that have agents on this machine but are not in `manifests`.
 pub(super) fn undeclared(view: &LocalView, manifests: &Manifests) -> BTreeSet<String> {
     let mut bridges = BTreeSet::new();
     for namespace in view.namespaces().unwrap_or_default() {
@@ -50,7 +54,7 @@ fn awaited(bridge: &BridgeState) -> Option<String> {
     if !late.is_empty() {
         return Some(format!("bridge {} starts at {}", bridge.name, late.join(", ")));
     }
-    // Partners sign when they choose to.
+    // Wait only for changes that the local agents can sign alone, because other agencies may sign at any later time.
     let working = bridge.count(AgentHealth::Works);
     let change = bridge.changes.iter().find(|it| usize::from(it.needed) <= working)?;
     Some(format!("bridge {} changes: {}", bridge.name, change.summary))

@@ -1,4 +1,4 @@
-//! `up` as a step of another command, which says itself what is waited for.
+//! Applies manifests as `up` does, but as a step of a founding command, which reports the outcome itself.
 
 use std::path::Path;
 use std::time::Duration;
@@ -8,7 +8,8 @@ use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 
 use super::{clock, converge, manifests, source, wait};
 
-/// Applies a folder. Without `until_blocks` it waits for no group, whose quorum may need an agency that has yet to answer.
+/// Applies the manifests at `path` and, if `until_blocks` is set, waits for each group's first blocks. Callers leave it
+/// unset when a group's quorum may depend on an agency that has not joined yet.
 pub(crate) async fn apply(
     settings: &LocalSettings,
     path: &Path,

@@ -1,4 +1,5 @@
-//! Hands this machine's nodes the stored bundles, and fetches those that peers have sent.
+//! Exchanges bundles (the signed public facts of agencies) with this machine's nodes, which relay them to and from
+//! their peers.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,10 @@ use althing_operator::status::{ConditionType, ObjectRef, Reason};
 
 use crate::rpc::NodeClient;
 
-/// A node that does not answer is left out: the next round, or its peers, make up for it. `said` has the refusals that were shown.
+/// Sends the stored bundles to each running node of a namespace, and returns the bundles that the nodes have received
+/// from peers. `before` is the result of the previous call, and `said` holds the refusals already shown to the user.
+///
+/// A node that does not respond is skipped. It gets the bundles in the next round, or from its peers.
 pub(super) async fn exchange(
     view: &LocalView,
     manifests: &NamespaceManifests,
@@ -47,7 +51,7 @@ pub(super) async fn exchange(
     Ok(exchange.received(answers))
 }
 
-/// The groups whose genesis a plan records.
+/// Returns the Groups that `plan` creates by recording their genesis.
 pub(super) fn founded(plan: &NamespacePlan) -> impl Iterator<Item = ObjectRef> {
     plan.steps.iter().filter_map(|step| match step {
         Step::RecordGenesis(record) => Some(ObjectRef::Group(record.group.clone())),
@@ -55,7 +59,8 @@ pub(super) fn founded(plan: &NamespacePlan) -> impl Iterator<Item = ObjectRef> {
     })
 }
 
-/// A line for each of these groups that lacks a partner's signed hash, if a node runs here that could bring it.
+/// Returns a progress message for each of `groups` that still waits for another agency's signed genesis hash.
+/// Namespaces without a node are skipped, because the hash could not reach them.
 pub(super) fn unconfirmed(plans: &[NamespacePlan], groups: &[ObjectRef]) -> Vec<String> {
     let plans = plans.iter().filter(|plan| !plan.desired.processes.is_empty());
     let statuses = plans

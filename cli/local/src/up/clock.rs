@@ -1,4 +1,5 @@
-//! After a jump of the clock, certificates are renewed only with `--accept-clock`.
+//! Protects certificates from a wrong system clock. After the clock has jumped, `up` renews certificates only if
+//! `--accept-clock` is given.
 
 use althing_local_edge::LocalEdge;
 use althing_operator::edge::plan_once;
@@ -6,7 +7,8 @@ use althing_operator::manifest::Manifests;
 use anyhow::ensure;
 use jiff::Timestamp;
 
-/// Fails when the clock has jumped and certificates would be issued anew for their dates.
+/// Fails if the system clock has jumped since the last `up` and the new time would cause certificates to be renewed,
+/// unless `is_accepted`. Otherwise records the current time as trusted.
 pub(super) fn check(edge: &mut LocalEdge, manifests: &Manifests, is_accepted: bool) -> anyhow::Result<()> {
     let now = Timestamp::now();
     if !is_accepted && let Some(jump) = edge.clock_jump(now)? {

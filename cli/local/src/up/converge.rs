@@ -1,4 +1,8 @@
-//! Rounds of plan and apply until nothing is left to do.
+//! The reconciliation loop of `up`, which does on this machine what the operator does on a cluster.
+//!
+//! Each round exchanges bundles with the nodes, reads their state, computes a plan and applies its steps. When no step
+//! is left, the loop submits the planned votes. It then either returns, or waits for pending work such as a rolling
+//! restart.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -20,32 +24,38 @@ use super::bundle_gossip;
 use super::routine::Routine;
 use crate::chain;
 
-/// The pause between two polls while a node waits for its turn.
+/// The pause between two reconciliation rounds while `up` is waiting, for example during a rolling restart.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// Starts of one node in one run; more means that it does not stay up.
+/// The maximum number of times that one run starts the same node. A node that needs more starts is taken to be
+/// crashing.
 const STARTS_MAX: u32 = 3;
-/// Rounds with steps: keys, certificates, genesis, files, processes, and one for every node that restarts in turn.
+/// The maximum number of reconciliation rounds that apply steps, after which the plan is taken not to converge. A
+/// normal run needs rounds for keys, certificates, genesis, files and processes, and one for each node in a rolling
+/// restart.
 const ROUNDS_MAX: u32 = 1000;
 
-/// Rounds in a row for new bundles alone, so that a partner that keeps signing holds up no run.
+/// The maximum number of consecutive rounds that run only because new bundles have arrived. The limit keeps an agency
+/// that signs new bundles continuously from blocking `up`.
 const REPEATS_MAX: u32 = 4;
 
-/// Descriptions of the work that remains when no further step is possible.
+/// Messages about the work that remains when `up` can apply no further step.
 #[derive(Debug, Default)]
 pub(super) struct Remaining {
-    /// Objects whose own manifest must change.
+    /// A message for each object that is stalled until the user corrects its manifest.
     pub(super) stalled: Vec<String>,
-    /// Objects that wait for something that is not there yet.
+    /// A message for each object that is still being reconciled, or waits for something that does not exist yet.
     pub(super) waiting: Vec<String>,
-    /// Groups whose chain differs from the manifests, and nodes that are not in sync.
+    /// A message for each group whose chain differs from the manifests, and for each node that is not in sync.
     pub(super) undecided: Vec<String>,
-    /// Leases that own agencies still have, for nodes that are not back yet.
+    /// A message for each restart lease that a local agency still holds because its node is not back yet. A lease is a
+    /// group's permission to take one node down.
     pub(super) leases: Vec<String>,
-    /// The reasons why rollovers of a chain certificate are waiting.
+    /// A message for each rollover of a chain certificate that is waiting, with the reason.
     pub(super) rollovers: Vec<String>,
-    /// Settings of ready nodes that are not in force, or that conflict since a vote.
+    /// Messages about settings of ready nodes that are not in force, or that have come into conflict through a vote.
     pub(super) notes: Vec<String>,
-    /// Risks that the manifests ask for.
+    /// Warnings about objects that work but are at risk: a genesis account with a publicly known key, or a fault that a
+    /// bridge agent reports.
     pub(super) warnings: Vec<String>,
 }
 
@@ -69,9 +79,12 @@ impl Remaining {
     }
 }
 
-/// Applies until every namespace is at rest: no step is left, no vote is on its way, and, where `until_agreed` says so, no change
-/// takes its steps on a chain, no lease is held there any more, and no node has yet to follow a chain certificate.
-/// `remaining` is that of the last complete round, also after an error.
+/// Reconciles every namespace repeatedly until no step is left and no vote is pending. With `until_agreed`, also waits
+/// until approved changes have taken effect on the chains, restart leases are released, and certificate rollovers are
+/// complete.
+///
+/// Fails if a node keeps crashing, if a restart needs the user's intervention, or if nothing progresses for `timeout`.
+/// `remaining` describes the last complete round, even after an error.
 pub(super) async fn converge(
     edge: &mut LocalEdge,
     manifests: &Manifests,
@@ -149,7 +162,7 @@ pub(super) async fn converge(
             last_step = Instant::now();
             continue;
         }
-        // The next round puts new records in force, and hands them to the nodes.
+        // Newly stored bundles need another round, which puts them in force and sends them to the nodes.
         repeats = if has_new_records { repeats + 1 } else { 0 };
         if (1..=REPEATS_MAX).contains(&repeats) {
             continue;
@@ -157,22 +170,23 @@ pub(super) async fn converge(
         routine.report(progress);
         let unsent = vote(&view, &plans, &mut voted, progress).await;
         let changes = in_progress(&plans);
-        // A change on the chain may yet give the group a sealer to spare.
+        // A pending change on the chain may yet give the group enough sealers to restart one without a pause.
         let needs_person = needs_pause && changes.is_empty();
         let in_progress = if until_agreed {
             [changes, held_leases(&plans), rollovers(&plans)].concat()
         } else {
             vec![]
         };
-        // A large ledger takes longer than any timeout, so each percent counts as a step.
+        // Copying a large ledger can take longer than any timeout, so each percent of progress resets the timer.
         if std::mem::replace(&mut copies, waiting_for(&plans, &[Reason::Moving, Reason::TakingOver])) != copies {
             last_step = Instant::now();
         }
-        // A node says so until its first connection, too, and may then have to copy.
+        // A node also reports its database as unavailable until it first connects, and may then have to copy its
+        // ledger.
         let connecting = waiting_for(&plans, &[Reason::StoreUnavailable]);
         let passing = [unsent, in_progress, connecting, copies.clone()].concat();
         if passing.is_empty() && blocked.is_empty() {
-            // The other members may take days, which is no failure of this run.
+            // The other members may take days to confirm the genesis, so this timeout is not an error.
             let partners = bundle_gossip::unconfirmed(&plans, &founded);
             if partners.is_empty() || last_step.elapsed() > timeout {
                 return Ok(());
@@ -192,7 +206,7 @@ pub(super) async fn converge(
                 blocked.join("\n")
             );
         }
-        // A refused store is no reason to wait, but may be why others do.
+        // A database that refuses a node is not waited for, but is listed because it may explain the other waits.
         let waits = [blocked, passing, waiting_for(&plans, &[Reason::StoreRefused])].concat();
         let timeout = timeout
             + if awaits_canary {
@@ -212,7 +226,8 @@ pub(super) async fn converge(
     }
 }
 
-/// A warning about nodes that start with a new program. They had no process, so there is no turn and no canary period.
+/// Returns a warning if `plan` starts stopped nodes with a new executable. Such nodes get neither a rolling restart nor
+/// a canary period.
 fn untried_starts(plan: &NamespacePlan) -> Option<String> {
     let nodes = plan.steps.iter().filter_map(|step| {
         let Step::StartProcess(process) = step else { return None };
@@ -227,7 +242,8 @@ fn untried_starts(plan: &NamespacePlan) -> Option<String> {
         .then(|| format!("warning: the node's program has changed, and was started without a canary period on {nodes}"))
 }
 
-/// Sends the votes of the plans, and describes those that are not committed yet.
+/// Submits the governance transactions that the plans call for, and returns descriptions of those that are not
+/// committed yet. `voted` holds the transactions already announced to the user.
 async fn vote(
     view: &LocalView,
     plans: &[NamespacePlan],
@@ -250,7 +266,7 @@ async fn vote(
     waits
 }
 
-/// The objects that are not ready for one of these reasons, with their messages.
+/// Returns a message for each object whose `Reconciling` condition has one of `reasons`.
 fn waiting_for(plans: &[NamespacePlan], reasons: &[Reason]) -> Vec<String> {
     let statuses = plans.iter().flat_map(|plan| &plan.statuses);
     let waiting = statuses.filter_map(|status| {
@@ -262,7 +278,7 @@ fn waiting_for(plans: &[NamespacePlan], reasons: &[Reason]) -> Vec<String> {
     waiting.collect()
 }
 
-/// The chain certificates that nodes have yet to follow.
+/// Returns a message for each rollover of a chain certificate that is still waiting for nodes to adopt it.
 fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
     let conditions = plans
         .iter()
@@ -274,7 +290,8 @@ fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// The approved changes that are still being applied, and the groups whose state no node has reported yet.
+/// Returns a message for each approved change that is still being applied, and for each group whose state no node has
+/// reported yet.
 fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
     let groups = plans.iter().flat_map(|plan| &plan.statuses);
     groups
@@ -298,7 +315,8 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// The leases of own agencies. Other agencies wait for them, and this program cannot release them after it exits.
+/// Returns a message for each restart lease (a group's permission to take one node down) that a local agency holds.
+/// Other agencies wait for these leases, and nothing releases them after this program exits.
 fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
     let leases = plans.iter().flat_map(|plan| &plan.leases);
     leases
@@ -306,7 +324,8 @@ fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// Counts starts; the node when it is one too many.
+/// Increments a node's count in `starts` if `step` starts or restarts it. Returns the node's name if the count exceeds
+/// `STARTS_MAX`.
 fn count_start(starts: &mut BTreeMap<NodeName, u32>, step: &Step) -> Option<NodeName> {
     let (Step::StartProcess(process) | Step::RestartProcess(process)) = step else {
         return None;
@@ -316,7 +335,8 @@ fn count_start(starts: &mut BTreeMap<NodeName, u32>, step: &Step) -> Option<Node
     (*count > STARTS_MAX).then(|| process.node.clone())
 }
 
-/// The blocked disruptions, one line for each reason; and whether there are some, and all wait for a pause that a person must announce.
+/// Describes the node restarts and stops that safety rules block, with one line for each reason. The flag is true if at
+/// least one is blocked and all of them wait for the user to announce a pause with `spec.local.pauseUntil`.
 fn blocked<'a>(verdicts: impl Iterator<Item = (&'a NodeName, &'a Verdict)>) -> (Vec<String>, bool) {
     let mut reasons: BTreeMap<(Rule, &str), Vec<&str>> = BTreeMap::new();
     for (node, verdict) in verdicts {
@@ -332,7 +352,8 @@ fn blocked<'a>(verdicts: impl Iterator<Item = (&'a NodeName, &'a Verdict)>) -> (
     (lines.collect(), needs_pause)
 }
 
-/// Objects of which this holds, and why.
+/// Returns a line for each object whose `condition` has the status `truth`, with the object's namespace, its name and
+/// the condition's message.
 fn objects(plans: &[NamespacePlan], condition: ConditionType, truth: ConditionStatus) -> Vec<String> {
     let statuses = plans
         .iter()

@@ -1,4 +1,4 @@
-//! Reading the folder of manifests.
+//! Reads and validates the manifests in a file or a folder.
 
 use std::fs;
 use std::path::Path;
@@ -8,9 +8,10 @@ use althing_operator::manifest::{self, FILE_BYTES_MAX, Manifests, SourceFile};
 use althing_operator::name::Namespace;
 use anyhow::{Context, bail};
 
-/// Objects that name no namespace are in this one, as `kubectl` has it.
+/// The namespace of objects whose manifest names none. It is the same default as that of `kubectl`.
 const DEFAULT_NAMESPACE: &str = "default";
-/// Reads one file, or every manifest directly in a folder, in the order of their names.
+/// Reads and validates the manifests in the file `path`, or in all manifest files directly in that folder, in the order
+/// of their names.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Manifests> {
     let files = manifest_files(path)?
         .iter()
@@ -31,8 +32,11 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Manifests> {
     }
 }
 
-/// As [`read`], for `up`, which stops the nodes that its manifests do not declare. One more file, given alone as to `kubectl apply`,
-/// would stop them all.
+/// Reads manifests with [`read`], and fails if a namespace has no Consortium, which suggests that the set is
+/// incomplete.
+///
+/// `up` stops every node that its manifests do not declare. Passing only an additional file, as one would to `kubectl
+/// apply`, would therefore stop all nodes.
 pub(super) fn read_whole(path: &Path) -> anyhow::Result<Manifests> {
     let manifests = read(path)?;
     if let Some(part) = manifests.namespaces.values().find(|all| all.consortiums.is_empty()) {

@@ -1,4 +1,9 @@
 //! `althing up`: starts or updates the consortium that the manifests describe.
+//!
+//! 1. `manifests` reads the files, and `clock` checks that the system clock has not jumped.
+//! 2. `converge` plans and applies steps until none is left, and `source` records the path of the manifests.
+//! 3. `wait` waits for the nodes and each group's first blocks, and `agents` waits for the bridge agents.
+//! 4. `converge` runs again if there is work that needs running groups, such as votes.
 
 mod agents;
 mod apply;
@@ -53,7 +58,8 @@ pub(crate) struct Options {
     accept_clock: bool,
 }
 
-/// Applies, waits, shows; false when something needs a person.
+/// Applies the manifests, waits for the nodes and groups to run, and prints a summary. Returns false if an object is
+/// stalled and needs the user's intervention.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
     settings.port_offset = options.port_offset;
@@ -70,7 +76,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         let mut edge = LocalEdge::open(settings.clone())?;
         clock::check(&mut edge, &manifests, options.accept_clock)?;
         let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await;
-        // Also after a failure, whose remedy is to run `up` again.
+        // Record the path even after a failure, because the remedy is to run `up` again.
         let recorded = source::record(&view, &manifests, &path);
         converged.and(recorded)?;
         // Releases the state directory, so that other commands such as `down` can run during the wait.
@@ -97,7 +103,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         anyhow::Ok(())
     }
     .await;
-    // Also after a timeout, of which these are often the cause.
+    // Print these messages even after a timeout, because they often explain it.
     for note in &remaining.notes {
         progress.done(&format!("note: {note}"));
     }
@@ -124,7 +130,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     Ok(remaining.stalled.is_empty())
 }
 
-/// Fails if a declared group has halted on an own node.
+/// Fails if a group that the manifests declare has halted on one of this machine's nodes.
 fn check_not_halted(statuses: &[NamespaceStatus]) -> anyhow::Result<()> {
     let halted = render::own_nodes(statuses).filter(|node| node.groups.iter().any(|it| it.declared && it.halted));
     let names: Vec<_> = halted.map(|node| node.name.as_str()).collect();
@@ -136,7 +142,8 @@ fn check_not_halted(statuses: &[NamespaceStatus]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The groups, and where to look next.
+/// Formats the final output of `up`: the tables of groups and bridges, the number of ready nodes, and the commands that
+/// show more.
 fn summary(statuses: &[NamespaceStatus]) -> String {
     let ready = render::own_nodes(statuses).filter(|node| node.state == NodeHealth::Ready);
     let ready = ready.count();
@@ -166,7 +173,8 @@ fn summary(statuses: &[NamespaceStatus]) -> String {
     )
 }
 
-/// Such a chain is compared with `spec.recovery` once more, because nodes that had just started did not answer before.
+/// Returns whether any group's chain has recorded a recovery. `up` then reconciles once more to compare the chain with
+/// `spec.recovery`, because nodes that had just started did not respond the first time.
 async fn has_recovered_group(view: &LocalView, manifests: &Manifests) -> anyhow::Result<bool> {
     for namespace in manifests.namespaces.keys() {
         let chains = chain::fetch_chains(view, namespace).await?;
@@ -184,7 +192,7 @@ fn has_partners(manifests: &Manifests) -> bool {
     agencies.any(|agency| agency.spec.external.is_some())
 }
 
-/// Whether any Group has `spec.agreed`.
+/// Returns whether any Group declares governance changes in `spec.agreed`.
 fn declares_changes(manifests: &Manifests) -> bool {
     let namespaces = manifests.namespaces.values();
     let mut groups = namespaces.flat_map(|namespace| namespace.groups.values());

@@ -1,4 +1,4 @@
-//! Sums up the steps that a person does not want to read one by one.
+//! Summarises the routine steps of `up`, such as creating keys and files, as counts instead of printing each step.
 
 use std::collections::BTreeMap;
 
@@ -6,16 +6,17 @@ use althing_cli::terminal::progress::Progress;
 use althing_operator::plan::Step;
 use althing_operator::status::abridge_list;
 
-/// The steps since the last report.
+/// The routine steps that `up` has applied since it last printed a summary of them.
 #[derive(Debug, Default)]
 pub(super) struct Routine {
-    /// By their place in the line, and their name.
+    /// The number of items created of each kind. The key is the kind's position in the summary line and its name.
     made: BTreeMap<(u8, &'static str), u32>,
     started: Vec<String>,
 }
 
 impl Routine {
-    /// A step that disturbs a running node is reported at once.
+    /// Adds a step that creates something or starts a node to the next summary. Any other step, such as restarting a
+    /// running node, is printed immediately.
     pub(super) fn add(&mut self, step: &Step, progress: &mut Progress) {
         let kind = match step {
             Step::CreateKey(_) => (0, "key"),

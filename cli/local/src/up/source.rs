@@ -1,4 +1,4 @@
-//! The folder that `up` was given last, which later commands use without `-f`.
+//! Remembers the path of the manifests that `up` was last given, so that later commands work without `-f`.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -11,7 +11,8 @@ use althing_operator::manifest::Manifests;
 use althing_operator::name::Namespace;
 use anyhow::{Context, bail};
 
-/// Records the path for each of its namespaces that has a folder by now.
+/// Records `path` as the source of the manifests for each of their namespaces that already exists in the state
+/// directory.
 pub(super) fn record(view: &LocalView, manifests: &Manifests, path: &Path) -> anyhow::Result<()> {
     let path = std::path::absolute(path).with_context(|| format!("find {}", path.display()))?;
     for namespace in manifests.namespaces.keys() {
@@ -28,7 +29,8 @@ pub(crate) fn last_source(view: &LocalView, namespace: &Namespace) -> Option<Pat
     (!bytes.is_empty()).then(|| OsString::from_vec(bytes).into())
 }
 
-/// The one path that all namespaces came from.
+/// Returns the path of the manifests that earlier runs of `up` recorded. Fails if none is recorded, or if the
+/// namespaces have different paths.
 pub(super) fn only(view: &LocalView) -> anyhow::Result<PathBuf> {
     let all: BTreeSet<_> = view
         .namespaces()?

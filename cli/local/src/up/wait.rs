@@ -1,4 +1,5 @@
-//! Waiting until every group has committed its first blocks, with a transaction for each that there would not be otherwise.
+//! Waits until every node is ready and every group has committed its first blocks. A group seals blocks only on demand,
+//! so this module also sends the transactions that trigger them.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,12 +12,13 @@ use anyhow::bail;
 use crate::rpc::NodeClient;
 use crate::{first_block, namespace};
 
-/// The pause between two polls.
+/// The pause between two status queries while `up` waits for the first blocks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// How long a transaction may take to become a block before another is sent: a pool forgets when its node restarts.
+/// How long to wait for a block after sending a transaction before sending another. A node loses its transaction pool
+/// when it restarts.
 const RESEND_AFTER: Duration = Duration::from_secs(10);
-/// How long a ready node may take to start a group whose files it has just been given. One that does not answer for it by then is not waited
-/// for: a person may have stopped the group there.
+/// How long a ready node may take to start a group whose files it has just been given. After that, `up` stops waiting
+/// for it, because an administrator may have stopped the group on that node.
 const GROUP_START_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits until every node is ready and every group has its first blocks.
@@ -35,7 +37,7 @@ pub(super) async fn for_first_blocks(
         let groups = statuses
             .iter()
             .flat_map(|status| status.groups.iter().map(move |it| (status, it)));
-        // A group that no manifest declares is not waited for, and is sent nothing. Nor is one that lists none of the nodes here.
+        // Skip groups that no manifest declares, and groups in which no node of this machine is a member.
         let (outside, inside): (Vec<_>, Vec<_>) = groups
             .filter(|(_, group)| group.declared)
             .partition(|(status, group)| status.hosts(group.id).all(|(_, member)| member.is_outside()));
@@ -64,7 +66,8 @@ pub(super) async fn for_first_blocks(
             tokio::time::sleep(POLL_INTERVAL).await;
             continue;
         }
-        // A takeover of a large state may take longer than the timeout.
+        // Copying a large state from an external database may take longer than the timeout, so progress resets the
+        // timer.
         let members = render::own_nodes(&statuses).flat_map(|node| &node.groups);
         let percents = members.filter_map(|member| member.store.as_ref()?.percent);
         if std::mem::replace(&mut copied, percents.map(u64::from).sum::<u64>()) < copied {
@@ -82,15 +85,16 @@ pub(super) async fn for_first_blocks(
     }
 }
 
-/// Tracks the last transaction sent to one group.
+/// Tracks the last transaction that `up` sent to make a group produce one of its first blocks.
 #[derive(Debug, Default)]
 struct Sender {
-    /// At which height, and when.
+    /// The group's height when the last transaction was sent, and the time of sending.
     last: Option<(u64, Instant)>,
 }
 
 impl Sender {
-    /// The height that only a transaction of ours makes the group leave.
+    /// Returns the group's current height if a transaction should be sent now to produce its next block. Returns `None`
+    /// if the group already has its first blocks, lacks a quorum, or was recently sent a transaction at this height.
     fn height_to_leave(&self, group: &GroupState, now: Instant) -> Option<u64> {
         let height = group.height.filter(|height| *height < first_block::HEIGHT)?;
         let is_under_way = self
@@ -100,7 +104,8 @@ impl Sender {
     }
 }
 
-/// Sends it through the first node of the group that takes it; a node that is not ready for it is asked again later.
+/// Sends a transaction without effect to make `group` produce a block, trying its running nodes in turn. Returns false
+/// if no node accepted it, in which case the caller retries later.
 async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
     let (Some(genesis), Ok(nodes)) = (&group.genesis, view.processes(&group.namespace)) else {
         return false;
@@ -126,7 +131,7 @@ async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
     false
 }
 
-/// Describes the conditions that are not met yet.
+/// Returns a message for each node that is neither ready nor suspended, and for each group that lacks its first blocks.
 fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
     let nodes = render::own_nodes(statuses).filter(|node| !node.state.is_as_declared());
     let nodes = nodes.map(|node| match &node.not_ready {
