@@ -73,8 +73,7 @@ mod work;
 pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block, execute_block_on};
 pub use call::simulate;
 pub use call::{
-    AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, GasEstimate,
-    Halt, StateOverrides, StorageOverride, call, create_access_list, estimate_gas, trace_call,
+    CallContext, CallError, CallOutcome, GasEstimate, Halt, call, create_access_list, estimate_gas, trace_call,
 };
 pub use context::{BlockContext, BlockLimits, ChainIds, Limit, beneficiary};
 pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};

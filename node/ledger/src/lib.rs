@@ -40,12 +40,8 @@ pub mod vote_log;
 
 pub use cipher::Cipher;
 pub use error::{LedgerError, OpenError};
-pub use ledger::{
-    AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogPage, LogQuery, OpenOptions, OpenedLedger,
-    PageEnd, PreparedState, SlotProof, StateAt, StoredBlock,
-};
+pub use ledger::{BlockCommit, Head, Ledger, OpenOptions, OpenedLedger, PreparedState, StateAt, StoredBlock};
 pub use ledger::{Hold, Sweep, put_oldest, read_oldest};
-pub use ledger::{ListedTransaction, Position, TransactionPage, TransactionQuery};
 pub use ledger::{OldBlock, ProvenSealers, SnapshotIndex, Staging, has_receipts};
 pub use records::{StoredHeader, StoredReceipt};
 pub use storage::{Engines, RocksDb};

@@ -4,7 +4,7 @@ use althing_types::{Address, B256, Bytes};
 
 use crate::backend::GethDebugTracingOptions;
 use crate::http::path::Path;
-use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, SimulationArguments, check_shape};
+use crate::types::{Arguments, BlockSelector, CallArguments, LogArguments, SimulationArguments, check_shape};
 
 /// The parameters of a request, as each of the types that methods take; and a path.
 pub fn parameters(text: &str) {
@@ -21,7 +21,7 @@ pub fn parameters(text: &str) {
         let _ = arguments.required::<GethDebugTracingOptions>(index, "options");
         let simulation = arguments.required::<SimulationArguments>(index, "simulation");
         let _ = simulation.and_then(|arguments| arguments.simulation(1, 100));
-        let _ = arguments.required::<LogQuery>(index, "filter");
+        let _ = arguments.required::<LogArguments>(index, "filter");
         let _ = arguments.required::<Address>(index, "address");
         let _ = arguments.required::<B256>(index, "hash");
         let _ = arguments.required::<Bytes>(index, "data");

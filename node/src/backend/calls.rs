@@ -1,12 +1,10 @@
-//! Read-only EVM calls, converted from and to the RPC backend's types.
+//! Runs read-only EVM calls against a group's ledger.
 
-use alloy_eips::eip2930::{AccessList, AccessListItem};
+use alloy_eips::eip2930::AccessList;
 use althing_execution as evm;
-use althing_rpc::backend::{
-    AccessListOutcome, AccountOverride, BackendError, BlockOverrides, CallContext, CallFailure, CallOutcome,
-    CallRequest, EstimateOutcome,
-};
-use althing_types::{Address, Bytes};
+use althing_rpc::backend::{BackendError, CallContext, CallFailure, CallOutcome, EstimateOutcome};
+use althing_types::Bytes;
+use althing_types::call::{AccessListOutcome, CallRequest};
 
 use super::reads;
 use crate::group::Group;
@@ -21,8 +19,7 @@ pub(super) fn with_state<T>(
     group: &Group,
     context: &CallContext,
     query: impl FnOnce(&evm::CallContext<'_>) -> Result<T, evm::CallError>,
-) -> Result<Result<T, CallFailure>, BackendError> {
-    check(&context.block)?;
+) -> Result<Result<T, evm::CallError>, BackendError> {
     let ledger = group.ledger();
     let state = ledger.state_at(context.height).map_err(reads::error)?;
     let header = ledger.header(context.height).map_err(reads::error)?;
@@ -48,33 +45,25 @@ pub(super) fn with_state<T>(
     };
     let rules = rules(group, version)?;
     let state = evm::Stubbed::new(&rules, &state).map_err(reads::state_error)?;
-    let state_overrides = context
-        .state
-        .iter()
-        .map(|(address, over)| (*address, account_override(over)))
-        .collect();
-    let block_overrides = block_override(&context.block);
     let context = evm::CallContext {
         rules: &rules,
         state: &state,
         block: &block,
-        state_overrides: &state_overrides,
-        block_overrides: &block_overrides,
+        state_overrides: &context.state,
+        block_overrides: &context.block,
         gas_cap: config.gas,
         cancel: context.cancel.flag(),
     };
     match query(&context) {
-        Ok(answer) => Ok(Ok(answer)),
         Err(evm::CallError::State(error)) => Err(reads::state_error(error)),
         Err(evm::CallError::Cancelled) => Err(BackendError::Cancelled),
-        Err(other) => Ok(Err(CallFailure::Refused(other.to_string()))),
+        other => Ok(other),
     }
 }
 
-pub(super) fn call(group: &Group, asked: &CallRequest, context: &CallContext) -> Result<CallOutcome, BackendError> {
-    let request = request(asked);
+pub(super) fn call(group: &Group, request: &CallRequest, context: &CallContext) -> Result<CallOutcome, BackendError> {
     Ok(
-        match with_state(group, context, |context| evm::call(context, &request))? {
+        match with_state(group, context, |context| evm::call(context, request))? {
             Ok(evm::CallOutcome::Success { output, gas_used, .. }) => CallOutcome::Returned { output, gas_used },
             Ok(evm::CallOutcome::Revert {
                 output,
@@ -82,20 +71,19 @@ pub(super) fn call(group: &Group, asked: &CallRequest, context: &CallContext) ->
                 status,
             }) => CallOutcome::Failed(reverted(output, gas_used, status)),
             Ok(evm::CallOutcome::Halt(halt)) => CallOutcome::Failed(halted(halt)),
-            Err(failure) => CallOutcome::Failed(failure),
+            Err(error) => CallOutcome::Failed(CallFailure::Refused(error.to_string())),
         },
     )
 }
 
 pub(super) fn estimate(
     group: &Group,
-    asked: &CallRequest,
+    request: &CallRequest,
     context: &CallContext,
 ) -> Result<EstimateOutcome, BackendError> {
-    let request = request(asked);
     let last_second = group.ledger().head().unix_ms() / 1000;
     let query = |asked: &evm::CallContext<'_>| {
-        let now = evm::estimate_gas(asked, &request)?;
+        let now = evm::estimate_gas(asked, request)?;
         let is_same_second = context.in_next_block && asked.block.timestamp() <= last_second;
         let (evm::GasEstimate::Gas(gas), true) = (&now, is_same_second) else {
             return Ok(now);
@@ -106,7 +94,7 @@ pub(super) fn estimate(
             ..asked.block.clone()
         };
         Ok(
-            match evm::estimate_gas(&evm::CallContext { block, ..*asked }, &request) {
+            match evm::estimate_gas(&evm::CallContext { block, ..*asked }, request) {
                 Ok(evm::GasEstimate::Gas(later)) => evm::GasEstimate::Gas(later.max(*gas)),
                 _ => now,
             },
@@ -116,35 +104,21 @@ pub(super) fn estimate(
         Ok(evm::GasEstimate::Gas(gas)) => EstimateOutcome::Gas(gas),
         Ok(evm::GasEstimate::Revert { output, status }) => EstimateOutcome::Failed(reverted(output, 0, status)),
         Ok(evm::GasEstimate::Halt(halt)) => EstimateOutcome::Failed(halted(halt)),
-        Err(failure) => EstimateOutcome::Failed(failure),
+        Err(error) => EstimateOutcome::Failed(CallFailure::Refused(error.to_string())),
     })
 }
 
 pub(super) fn access_list(
     group: &Group,
-    asked: &CallRequest,
+    request: &CallRequest,
     context: &CallContext,
 ) -> Result<AccessListOutcome, BackendError> {
-    let request = request(asked);
-    Ok(
-        match with_state(group, context, |context| evm::create_access_list(context, &request))? {
-            Ok(outcome) => AccessListOutcome {
-                list: outcome
-                    .access_list
-                    .0
-                    .into_iter()
-                    .map(|item| (item.address, item.storage_keys))
-                    .collect(),
-                gas_used: outcome.gas_used,
-                failure: outcome.error.map(CallFailure::Refused),
-            },
-            Err(failure) => AccessListOutcome {
-                list: Vec::new(),
-                gas_used: 0,
-                failure: Some(failure),
-            },
-        },
-    )
+    let outcome = with_state(group, context, |context| evm::create_access_list(context, request))?;
+    Ok(outcome.unwrap_or_else(|error| AccessListOutcome {
+        access_list: AccessList::default(),
+        gas_used: 0,
+        error: Some(error.to_string()),
+    }))
 }
 
 pub(super) fn reverted(output: Bytes, gas_used: u64, status: u32) -> CallFailure {
@@ -161,61 +135,5 @@ pub(super) fn halted(halt: evm::Halt) -> CallFailure {
         reason: halt.reason,
         status: halt.status,
         gas_used: halt.gas_used,
-    }
-}
-
-pub(super) fn request(asked: &CallRequest) -> evm::CallRequest {
-    let item = |(address, storage_keys): &(Address, Vec<_>)| AccessListItem {
-        address: *address,
-        storage_keys: storage_keys.clone(),
-    };
-    evm::CallRequest {
-        from: asked.from.unwrap_or_default(),
-        to: asked.to,
-        gas: asked.gas,
-        value: asked.value,
-        input: asked.input.clone(),
-        is_fisco: asked.is_fisco,
-        access_list: AccessList(asked.access_list.iter().map(item).collect()),
-        authorizations: asked.authorizations.clone(),
-    }
-}
-
-pub(super) fn account_override(over: &AccountOverride) -> evm::AccountOverride {
-    let storage = match (&over.state, over.state_diff.is_empty()) {
-        (Some(state), _) => evm::StorageOverride::Replace(state.clone()),
-        (None, false) => evm::StorageOverride::Patch(over.state_diff.clone()),
-        (None, true) => evm::StorageOverride::Keep,
-    };
-    evm::AccountOverride {
-        balance: over.balance,
-        nonce: over.nonce,
-        code: over.code.clone(),
-        storage,
-    }
-}
-
-/// Refuses overrides that would otherwise be silently ignored.
-pub(super) fn check(over: &BlockOverrides) -> Result<(), BackendError> {
-    if let Some(found) = over.base_fee.filter(|fee| !fee.is_zero()) {
-        let why = format!("block override baseFee: found {found}, the base fee of this ledger is always 0");
-        return Err(BackendError::Unsupported(why));
-    }
-    if over.block_hashes.is_empty() {
-        Ok(())
-    } else {
-        Err(BackendError::Unsupported(
-            "block override blockHash: block hashes cannot be replaced; leave it out".to_owned(),
-        ))
-    }
-}
-
-pub(super) fn block_override(over: &BlockOverrides) -> evm::BlockOverrides {
-    evm::BlockOverrides {
-        number: over.number,
-        timestamp: over.timestamp,
-        gas_limit: over.gas_limit,
-        beneficiary: over.beneficiary,
-        prevrandao: over.prev_randao,
     }
 }

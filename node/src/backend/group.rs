@@ -6,14 +6,15 @@ use alloy_eips::eip2124::ForkHash;
 use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
-    AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, Dropped, EstimateOutcome, Fork, GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable,
-    Head, HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead,
-    PoolContent, PoolStatus, Simulation, SimulationOutcome, SubmitError, SyncStatus, Totals, TraceError, TraceOptions,
-    TransactionPage, TransactionSearch,
+    BackendError, BlockView, CallContext, CallOutcome, Cancel, ConsensusStatus, Dropped, EstimateOutcome, Fork,
+    GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView, LogCursor, MinedReceipt,
+    MinedTransaction, PeerHead, PoolContent, PoolStatus, SimulationOutcome, SubmitError, SyncStatus, Totals,
+    TraceError, TraceOptions,
 };
+use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::genesis::ConsensusKind;
 use althing_types::permissions::Grantees;
+use althing_types::query::{AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionPage, TransactionQuery};
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Oldest, Part, Receipt, RecoveredTransaction,
     StateReader, U256,
@@ -253,14 +254,14 @@ impl GroupBackend for GroupRpc {
         gaps::find(read, || self.may_deny_transaction(hash))
     }
 
-    fn transactions(&self, search: &TransactionSearch, cancel: &Cancel) -> Result<TransactionPage, BackendError> {
+    fn transactions(&self, search: &TransactionQuery, cancel: &Cancel) -> Result<TransactionPage, BackendError> {
         if search.before.0 > self.head().height {
             self.require_caught_up()?;
         }
         self.with_holders(reads::transactions(self.group.ledger(), search, cancel))
     }
 
-    fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
+    fn logs(&self, search: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError> {
         self.with_holders(reads::logs(self.group.ledger(), search, cancel))
     }
 

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use althing_ledger::{Ledger, LedgerError, LogQuery, TransactionQuery};
-use althing_rpc::backend::{
-    AccountProof, BackendError, BlockView, Cancel, HeaderView, ListedTransaction, LogCursor, LogEntry, LogFilter,
-    LogPage, LogSearch, MinedReceipt, MinedTransaction, PageEnd, SlotProof, TransactionLocation, TransactionPage,
-    TransactionSearch,
+use althing_ledger::{Ledger, LedgerError};
+use althing_rpc::backend::{BackendError, BlockView, Cancel, HeaderView, LogCursor, MinedReceipt, MinedTransaction};
+use althing_types::query::{
+    AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionLocation, TransactionPage, TransactionQuery,
 };
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Account, Address, B256, Bytes, Part, Receipt, StateError, StateReader, U256};
+use althing_types::{Address, B256, Bytes, Part, Receipt, StateError, StateReader, U256};
 
 pub(super) fn error(error: LedgerError) -> BackendError {
     match error {
@@ -86,11 +85,11 @@ pub(super) fn receipt(ledger: &Ledger, hash: &B256) -> Result<Option<MinedReceip
 
 pub(super) fn transactions(
     ledger: &Ledger,
-    search: &TransactionSearch,
+    query: &TransactionQuery,
     cancel: &Cancel,
 ) -> Result<TransactionPage, BackendError> {
     // A list ends with the oldest block. One that begins below it would be empty, as if there were no such transactions.
-    let (height, _) = search.before;
+    let (height, _) = query.before;
     let oldest = ledger.oldest().receipt;
     if (1..oldest).contains(&height) {
         return Err(error(LedgerError::Pruned {
@@ -99,50 +98,19 @@ pub(super) fn transactions(
             oldest,
         }));
     }
-    let query = TransactionQuery {
-        account: search.account,
-        before: search.before,
-        limit: search.limit,
-        work: search.work,
-    };
-    let page = ledger.transactions(&query, || cancel.is_cancelled()).map_err(error)?;
+    let page = ledger.transactions(query, || cancel.is_cancelled()).map_err(error)?;
     if cancel.is_cancelled() {
         return Err(BackendError::Cancelled);
     }
-    let entry = |entry: althing_ledger::ListedTransaction| ListedTransaction {
-        position: entry.position,
-        unix_ms: entry.unix_ms,
-        recovered: entry.recovered,
-        status: entry.status,
-        created: entry.created,
-    };
-    Ok(TransactionPage {
-        entries: page.entries.into_iter().map(entry).collect(),
-        next: page.next,
-        indexed_from: page.indexed_from,
-    })
+    Ok(page)
 }
 
-pub(super) fn logs(ledger: &Ledger, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
-    let query = LogQuery {
-        from: search.from,
-        to: search.to,
-        filter: ledger_filter(search.filter),
-        limit: search.results,
-        work: search.work,
-    };
-    let page = ledger.logs(&query, || cancel.is_cancelled()).map_err(error)?;
+pub(super) fn logs(ledger: &Ledger, query: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError> {
+    let page = ledger.logs(query, || cancel.is_cancelled()).map_err(error)?;
     if cancel.is_cancelled() {
         return Err(BackendError::Cancelled);
     }
-    Ok(LogPage {
-        entries: page.entries.into_iter().map(log_entry).collect(),
-        end: match page.end {
-            althing_ledger::PageEnd::Complete => PageEnd::Complete,
-            althing_ledger::PageEnd::Full(height) => PageEnd::Full(height),
-            althing_ledger::PageEnd::Work(height) => PageEnd::Work(height),
-        },
-    })
+    Ok(page)
 }
 
 /// Reads each receipt at most once, so the work of a block bounds its time.
@@ -153,7 +121,7 @@ pub(super) fn block_logs(
     results: usize,
 ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
     let height = from.height;
-    let filter = ledger_filter(filter);
+
     let view = header(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
     let mut entries = Vec::new();
     let mut weight = 0;
@@ -163,13 +131,15 @@ pub(super) fn block_logs(
         };
         let numbered = (stored.first_log_index..).zip(stored.receipt.logs);
         for (log_index, log) in numbered.filter(|(at, log)| *at >= from.log_index && filter.matches(log)) {
-            let entry = althing_ledger::LogEntry {
+            let entry = LogEntry {
                 log,
-                height,
-                block_hash: view.hash,
-                timestamp: view.header.timestamp,
-                transaction_hash: stored.transaction_hash,
-                transaction_index: index,
+                transaction: stored.transaction_hash,
+                location: TransactionLocation {
+                    height,
+                    block_hash: view.hash,
+                    timestamp: view.header.timestamp,
+                    index: index.into(),
+                },
                 log_index,
             };
             weight += entry.weight();
@@ -181,31 +151,10 @@ pub(super) fn block_logs(
                 };
                 return Ok((entries, next));
             }
-            entries.push(log_entry(entry));
+            entries.push(entry);
         }
     }
     Ok((entries, LogCursor::at(height + 1)))
-}
-
-fn ledger_filter(filter: &LogFilter) -> althing_ledger::LogFilter {
-    althing_ledger::LogFilter {
-        addresses: filter.addresses.clone(),
-        topics: filter.topics.clone(),
-    }
-}
-
-fn log_entry(entry: althing_ledger::LogEntry) -> LogEntry {
-    LogEntry {
-        log: entry.log,
-        transaction: entry.transaction_hash,
-        location: TransactionLocation {
-            height: entry.height,
-            block_hash: entry.block_hash,
-            timestamp: entry.timestamp,
-            index: u64::from(entry.transaction_index),
-        },
-        log_index: entry.log_index,
-    }
 }
 
 pub(super) fn code(ledger: &Ledger, address: &Address, height: u64) -> Result<Bytes, BackendError> {
@@ -222,21 +171,5 @@ pub(super) fn proof(
     slots: &[U256],
     height: u64,
 ) -> Result<AccountProof, BackendError> {
-    let proof = ledger.proof(address, slots, height).map_err(error)?;
-    let leaf = proof.account;
-    let slot = |slot: althing_ledger::SlotProof| SlotProof {
-        slot: slot.slot,
-        value: slot.value,
-        nodes: slot.proof,
-    };
-    Ok(AccountProof {
-        account: Account {
-            nonce: leaf.nonce,
-            balance: leaf.balance,
-            code_hash: leaf.code_hash,
-        },
-        storage_root: leaf.storage_root,
-        nodes: proof.account_proof,
-        slots: proof.storage_proof.into_iter().map(slot).collect(),
-    })
+    ledger.proof(address, slots, height).map_err(error)
 }

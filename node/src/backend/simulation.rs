@@ -1,13 +1,14 @@
-//! Simulations, converted from and to the RPC backend's types.
+//! Runs simulations (`eth_simulateV1`) against a group's ledger.
 
 use std::sync::Arc;
 
 use althing_execution::simulate::{self as evm, CallRefusal, SimulationError};
 use althing_execution::{CallOutcome as EvmOutcome, InvalidReason};
 use althing_rpc::backend::{
-    BackendError, BlockOverrides, BlockPlan, BlockView, CallContext, CallOutcome, CallRequest, Offer, SimulatedBlock,
-    SimulatedCall, Simulation, SimulationFault, SimulationOutcome,
+    BackendError, BlockView, CallContext, CallOutcome, SimulatedBlock, SimulatedCall, SimulationFault,
+    SimulationOutcome,
 };
+use althing_types::call::Simulation;
 use althing_types::{B256, Block, Bytes, Section};
 
 use super::calls;
@@ -15,16 +16,11 @@ use crate::group::Group;
 
 pub(super) fn simulate(
     group: &Group,
-    asked: &Simulation,
+    simulation: &Simulation,
     context: &CallContext,
 ) -> Result<SimulationOutcome, BackendError> {
-    let simulation = evm::Simulation {
-        parent: context.height,
-        blocks: asked.blocks.iter().map(plan).collect::<Result<_, _>>()?,
-        validation: asked.validation,
-        trace_transfers: asked.trace_transfers,
-    };
-    let query = |context: &althing_execution::CallContext<'_>| match evm::simulate(context, &simulation) {
+    let parent = context.height;
+    let query = |context: &althing_execution::CallContext<'_>| match evm::simulate(context, parent, simulation) {
         Ok(blocks) => Ok(Ok(blocks
             .into_iter()
             .map(|it| block(it, context.rules.version()))
@@ -33,33 +29,7 @@ pub(super) fn simulate(
         Err(error) => Ok(Err((fault(&error), error.to_string()))),
     };
     // Refusals of calls are part of the outcome, so only a failure of the EVM is left.
-    calls::with_state(group, context, query)?.map_err(|failure| BackendError::Internal(format!("{failure:?}")))
-}
-
-fn plan(asked: &BlockPlan) -> Result<evm::BlockPlan, BackendError> {
-    // Unlike a call, a simulation may have a base fee.
-    calls::check(&BlockOverrides {
-        base_fee: None,
-        ..asked.block.clone()
-    })?;
-    let call = |(request, offer): &(CallRequest, Offer)| evm::PlannedCall {
-        request: calls::request(request),
-        nonce: request.nonce,
-        kind: offer.kind,
-        max_fee: offer.max_fee,
-        tip: offer.tip,
-    };
-    let accounts = asked.state.iter();
-    Ok(evm::BlockPlan {
-        state: accounts
-            .map(|(address, over)| (*address, calls::account_override(over)))
-            .collect(),
-        block: calls::block_override(&asked.block),
-        base_fee: asked.block.base_fee.unwrap_or_default().saturating_to(),
-        blob_base_fee: asked.blob_base_fee,
-        moves: asked.moves.clone(),
-        calls: asked.calls.iter().map(call).collect(),
-    })
+    calls::with_state(group, context, query)?.map_err(|error| BackendError::Internal(error.to_string()))
 }
 
 fn block(evm::SimulatedBlock { hash, header, calls }: evm::SimulatedBlock, protocol_version: u32) -> SimulatedBlock {

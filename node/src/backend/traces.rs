@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use althing_execution::{self as evm, ExecutionError, TraceTooLong, Tracer};
-use althing_rpc::backend::{BackendError, CallContext, CallRequest, Cancel, GethTrace, TraceError, TraceOptions};
+use althing_rpc::backend::{BackendError, CallContext, CallFailure, Cancel, GethTrace, TraceError, TraceOptions};
+use althing_types::call::CallRequest;
 use althing_types::{B256, RecoveredTransaction};
 
 use super::{calls, reads};
@@ -65,13 +66,13 @@ pub(super) fn block(
 
 pub(super) fn call(
     group: &Group,
-    asked: &CallRequest,
+    request: &CallRequest,
     context: &CallContext,
     options: &TraceOptions,
 ) -> Result<GethTrace, TraceError> {
     let tracer = tracer(options)?;
-    let request = calls::request(asked);
-    let query = |context: &evm::CallContext<'_>| evm::trace_call(context, &request, tracer, options.bytes_max);
-    let trace = calls::with_state(group, context, query)?.map_err(TraceError::Call)?;
+    let query = |context: &evm::CallContext<'_>| evm::trace_call(context, request, tracer, options.bytes_max);
+    let trace = calls::with_state(group, context, query)?
+        .map_err(|error| TraceError::Call(CallFailure::Refused(error.to_string())))?;
     trace.map_err(|TraceTooLong| TraceError::TooLong)
 }

@@ -3,28 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_eips::eip2930::{AccessList, AccessListItem};
+use althing_types::call::{AccessListOutcome, CallRequest};
 use althing_types::{Address, B256};
 use revm::context::result::ExecutionResult;
 use revm::primitives::Address as EvmAddress;
 use revm::state::EvmState;
 
-use super::{CallContext, CallError, CallRequest, Halt, allowance, block_env, run};
+use super::{CallContext, CallError, Halt, allowance, block_env, run};
 use crate::delegation::authority;
 
 /// The maximum number of reruns to find a stable access list, after which the last list is returned. A list can change
 /// what a call does, because contracts can read the remaining gas.
 const ROUNDS_MAX: usize = 8;
-
-/// The answer to `eth_createAccessList`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AccessListOutcome {
-    /// The accessed accounts and slots, in ascending order.
-    pub access_list: AccessList,
-    /// The gas the call uses with this list.
-    pub gas_used: u64,
-    /// Why the call fails with this list, if it does.
-    pub error: Option<String>,
-}
 
 /// Computes a call's access list, by rerunning it with the accounts and slots that it accessed until the list no longer
 /// changes.

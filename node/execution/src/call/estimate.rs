@@ -2,10 +2,11 @@
 //! clients get the numbers they expect.
 
 use althing_types::Bytes;
+use althing_types::call::CallRequest;
 use althing_types::state::EMPTY_CODE_HASH;
 use revm::context::result::{ExecutionResult, HaltReason};
 
-use super::{AccessList, CallContext, CallError, CallRequest, Halt, OverriddenState, allowance, run};
+use super::{AccessList, CallContext, CallError, Halt, OverriddenState, allowance, run};
 use crate::receipt::TransactionResult;
 use crate::{InvalidReason, SendPermission};
 use althing_types::StateReader as _;

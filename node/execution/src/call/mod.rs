@@ -10,18 +10,17 @@ mod trace;
 use std::sync::atomic::AtomicBool;
 
 use alloy_eips::eip2930::AccessList;
-use alloy_eips::eip7702::SignedAuthorization;
-use althing_types::{Address, Bytes, Log, StateError, StateReader, U256};
+use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
+use althing_types::{Bytes, Log, StateError, StateReader};
 use revm::context::result::{ExecutionResult, HaltReason, InvalidTransaction};
 use revm::context::{BlockEnv, JournalTr, TxEnv};
 use revm::context_interface::either::Either;
 use revm::primitives::TxKind;
 use revm::state::EvmState;
 
-pub use access_list::{AccessListOutcome, create_access_list};
+pub use access_list::create_access_list;
 pub use estimate::{GasEstimate, estimate_gas};
 use overrides::OverriddenState;
-pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
 pub use trace::trace_call;
 
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
@@ -31,27 +30,6 @@ use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{intrinsic_gas_of, reason};
 use crate::work::Excess;
 use crate::{BlockContext, InvalidReason, Rules};
-
-/// The parameters of a call. The default is sent from the zero address with no recipient, so it creates an empty contract.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct CallRequest {
-    /// The sender. Any address is accepted, even a contract or an account that does not exist.
-    pub from: Address,
-    /// The recipient, or `None` to create a contract.
-    pub to: Option<Address>,
-    /// The gas limit, or `None` for the maximum allowed.
-    pub gas: Option<u64>,
-    /// The value to transfer, which the sender's balance must cover.
-    pub value: U256,
-    /// The call data, or the initialisation code of a new contract.
-    pub input: Bytes,
-    /// Whether the request came through FISCO's `call` method, which fails if input is sent to an address without code.
-    pub is_fisco: bool,
-    /// Addresses and slots that are warm from the start (EIP-2930).
-    pub access_list: AccessList,
-    /// The EIP-7702 authorisations to apply before the call runs.
-    pub authorizations: Vec<SignedAuthorization>,
-}
 
 /// The state, block and bounds of a call.
 #[derive(Clone, Copy)]
@@ -205,9 +183,7 @@ fn allowance(context: &CallContext<'_>, request: &CallRequest) -> u64 {
 
 fn block_env(context: &CallContext<'_>) -> BlockEnv {
     let mut block = context.rules.block_env(context.block);
-    context
-        .block_overrides
-        .apply(&mut block, context.rules.ticks_per_second());
+    overrides::override_block(&mut block, context.block_overrides, context.rules.ticks_per_second());
     block
 }
 

@@ -3,60 +3,21 @@
 
 use std::collections::BTreeMap;
 
+use althing_types::call::{BlockOverrides, StateOverrides, StorageOverride};
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, HashFn, StateError, StateReader, U256};
 use revm::context::BlockEnv;
 
 use crate::evm_hash::code_hash;
 
-/// Account state to substitute for the duration of a call.
-pub type StateOverrides = BTreeMap<Address, AccountOverride>;
-
-/// Overrides for one account; `None` keeps the stored value.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AccountOverride {
-    pub balance: Option<U256>,
-    pub nonce: Option<u64>,
-    pub code: Option<Bytes>,
-    pub storage: StorageOverride,
-}
-
-/// The way in which a call overrides an account's storage.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum StorageOverride {
-    /// The storage is left unchanged.
-    #[default]
-    Keep,
-    /// These slots replace the whole storage, so all others are zero (`state`).
-    Replace(BTreeMap<U256, U256>),
-    /// These slots are overridden, and all others keep their values (`stateDiff`).
-    Patch(BTreeMap<U256, U256>),
-}
-
-/// Overrides for the block environment; `None` keeps the block's value. The base fee is always 0.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BlockOverrides {
-    /// The block height, which `NUMBER` returns.
-    pub number: Option<u64>,
-    /// The block time in seconds since 1970, even in groups whose contracts see milliseconds.
-    pub timestamp: Option<u64>,
-    /// The block's gas limit, which `GASLIMIT` returns.
-    pub gas_limit: Option<u64>,
-    /// The value of `COINBASE`.
-    pub beneficiary: Option<Address>,
-    /// The value of `PREVRANDAO`.
-    pub prevrandao: Option<B256>,
-}
-
-impl BlockOverrides {
-    pub(super) fn apply(&self, block: &mut BlockEnv, ticks_per_second: u64) {
-        let ticks = |seconds: u64| U256::from(seconds) * U256::from(ticks_per_second);
-        block.number = self.number.map_or(block.number, U256::from);
-        block.timestamp = self.timestamp.map_or(block.timestamp, ticks);
-        block.gas_limit = self.gas_limit.unwrap_or(block.gas_limit);
-        block.beneficiary = self.beneficiary.unwrap_or(block.beneficiary);
-        block.prevrandao = self.prevrandao.or(block.prevrandao);
-    }
+/// Replaces the fields of `block` that `overrides` sets.
+pub(super) fn override_block(block: &mut BlockEnv, overrides: &BlockOverrides, ticks_per_second: u64) {
+    let ticks = |seconds: u64| U256::from(seconds) * U256::from(ticks_per_second);
+    block.number = overrides.number.map_or(block.number, U256::from);
+    block.timestamp = overrides.timestamp.map_or(block.timestamp, ticks);
+    block.gas_limit = overrides.gas_limit.unwrap_or(block.gas_limit);
+    block.beneficiary = overrides.beneficiary.unwrap_or(block.beneficiary);
+    block.prevrandao = overrides.prevrandao.or(block.prevrandao);
 }
 
 /// A view of a state with a call's account overrides applied.

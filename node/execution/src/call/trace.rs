@@ -1,8 +1,9 @@
 //! Traces a read-only call for `debug_traceCall`.
 
 use alloy_rpc_types_trace::geth::GethTrace;
+use althing_types::call::CallRequest;
 
-use super::{CallContext, CallError, CallRequest, allowance, run_on, with_machine};
+use super::{CallContext, CallError, allowance, run_on, with_machine};
 use crate::recorder::{Recorder, Room, TraceTooLong, Tracer};
 
 /// Traces a call (`debug_traceCall`), with the limits and errors of [`call`](super::call). The inner error means that

@@ -8,6 +8,7 @@ use alloy_primitives::U160;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_governance::{SystemConfig, abi};
+use althing_types::call::CallRequest;
 use althing_types::genesis::EvmOptions;
 use althing_types::{Address, B256, Bytes, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
 
@@ -15,9 +16,7 @@ use super::contracts::contracts;
 use super::contracts::example::{CONTRACT, Example};
 use crate::evm_hash::selector;
 use crate::memory::MemoryState;
-use crate::{
-    BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, Stubbed, genesis_changes,
-};
+use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, ChainIds, Rules, Stubbed, genesis_changes};
 
 const LATER: u32 = super::NEWEST_WITH_CONTRACT;
 const ALL: EvmOptions = EvmOptions {

@@ -9,12 +9,12 @@ use alloy_primitives::{Signature, hex};
 use alloy_sol_types::{SolCall, sol};
 use althing_crypto::{Signer, SmSuite};
 use althing_execution::{
-    BlockBuilder, BlockOverrides, CHAIN_GOVERNANCE, CallContext, CallOutcome, CallRequest, ExecutedBlock,
-    ExecutionError, GOVERNANCE, GasEstimate, InvalidReason, LIFE_CYCLE, Limit, PERMISSION, PushOutcome, Rules,
-    StateOverrides, call, check_stateless, create_access_list, decode_revert_reason, estimate_gas, execute_block,
-    is_replay_protected, status,
+    BlockBuilder, CHAIN_GOVERNANCE, CallContext, CallOutcome, ExecutedBlock, ExecutionError, GOVERNANCE, GasEstimate,
+    InvalidReason, LIFE_CYCLE, Limit, PERMISSION, PushOutcome, Rules, call, check_stateless, create_access_list,
+    decode_revert_reason, estimate_gas, execute_block, is_replay_protected, status,
 };
 use althing_governance::abi::aliveCall;
+use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::genesis::EvmHash;
 use althing_types::permissions::Permission;
 use althing_types::{Address, Bytes, FiscoRequest, RecoveredTransaction, StateReader, Transaction, U256};

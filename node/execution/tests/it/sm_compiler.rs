@@ -6,10 +6,10 @@ use alloy_primitives::{I256, hex};
 use alloy_sol_types::{SolCall, SolEvent, SolValue, sol};
 use althing_crypto::{SmSuite, Suite};
 use althing_execution::{
-    AccountOverride, BlockOverrides, CallContext, CallOutcome, CallRequest, GasEstimate, StateOverrides, call,
-    create_access_list, decode_revert_reason, estimate_gas, status,
+    CallContext, CallOutcome, GasEstimate, call, create_access_list, decode_revert_reason, estimate_gas, status,
 };
 use althing_test_edition::Edition;
+use althing_types::call::{AccountOverride, BlockOverrides, CallRequest, StateOverrides};
 use althing_types::{Address, B256, Bytes, StateReader, U256};
 
 use crate::suite::compilers::encode_call;

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use althing_types::query::{ListedTransaction, Position, TransactionPage, TransactionQuery};
 use althing_types::{Address, Block, Part, Receipt, RecoveredTransaction};
 
 use super::log_index::Term;
@@ -18,45 +19,6 @@ use crate::{LedgerError, keys};
 const SCANNED_BLOCKS_MAX: u32 = 1_000;
 /// The cost of decoding and hashing one transaction, as an equivalent number of database reads.
 const DECODING_WORK: u64 = 4;
-
-/// The position of a transaction in the chain: its block's height and its index in that block.
-pub type Position = (u64, u32);
-
-/// A request for one page of transactions, newest first, that precede the position `before`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TransactionQuery {
-    /// If set, selects only transactions that this account sent or received, or that created it.
-    pub account: Option<Address>,
-    pub before: Position,
-    /// The maximum number of transactions in the page. Must be at least 1.
-    pub limit: usize,
-    /// The read budget for the page, in the units of [`super::LogQuery::work`]. When it is used up, the page ends,
-    /// possibly within a block.
-    pub work: u64,
-}
-
-/// A transaction in a `TransactionPage`, with its position and outcome.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ListedTransaction {
-    pub position: Position,
-    /// The block's time, milliseconds since 1970.
-    pub unix_ms: u64,
-    pub recovered: RecoveredTransaction,
-    /// The receipt's FISCO status code, where 0 means success.
-    pub status: u32,
-    pub created: Option<Address>,
-}
-
-/// The result of a `TransactionQuery`: every matching transaction between `next` and the query's `before`, newest
-/// first.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TransactionPage {
-    pub entries: Vec<ListedTransaction>,
-    /// The value of `before` that requests the next page, or `None` if there are no older matches.
-    pub next: Option<Position>,
-    /// The height from which the account index covers every block, or `None` if the index is disabled.
-    pub indexed_from: Option<u64>,
-}
 
 /// Returns whether `account` is one of FISCO's table factories or its name service, which are indexed even if the
 /// account index is disabled. No function lists their tables and names, so their transactions are the only record.

@@ -1,6 +1,7 @@
 //! Searching logs by block range, address and topics, with the semantics of `eth_getLogs`.
 
-use althing_types::{Address, B256, Log, Part};
+use althing_types::Part;
+use althing_types::query::{LogEntry, LogFilter, LogPage, LogQuery, PageEnd, TransactionLocation};
 
 use super::log_index::{IndexSearch, Step};
 use super::{Inner, Ledger};
@@ -8,90 +9,6 @@ use crate::error::StorageResultExt;
 use crate::records::StoredReceipt;
 use crate::storage::Column;
 use crate::{LedgerError, keys};
-
-/// Selects logs by emitting contract and topics. The default matches every log.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LogFilter {
-    /// The contracts whose logs match. An empty list matches any contract.
-    pub addresses: Vec<Address>,
-    /// The accepted values for each topic position, where an empty list accepts any value. A log with fewer topics than
-    /// there are positions never matches.
-    pub topics: Vec<Vec<B256>>,
-}
-
-/// A search for logs in the blocks `from..=to`. Heights above the head are ignored.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogQuery {
-    /// The height of the first block to search.
-    pub from: u64,
-    /// The height of the last block to search.
-    pub to: u64,
-    /// The addresses and topics that a log must match.
-    pub filter: LogFilter,
-    /// The maximum total [`LogEntry::weight`] of the returned logs.
-    pub limit: usize,
-    /// The read budget, after which the search starts no further block. Each database read costs one unit, plus one per
-    /// KiB.
-    pub work: u64,
-}
-
-/// The result of a `LogQuery`: matching logs in chain order. A block's logs are never split across pages.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogPage {
-    pub entries: Vec<LogEntry>,
-    pub end: PageEnd,
-}
-
-/// The reason why a page of logs ends. A variant's height is the first block that the page does not cover; the results
-/// for all earlier blocks are complete.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PageEnd {
-    Complete,
-    /// Adding the logs of the block at this height would exceed [`LogQuery::limit`]. This can be the query's first
-    /// block.
-    Full(u64),
-    /// The search stopped before this height, because the budget [`LogQuery::work`] was used up or it was cancelled.
-    Work(u64),
-}
-
-/// A log, with the block and transaction that emitted it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogEntry {
-    pub log: Log,
-    /// The block's height.
-    pub height: u64,
-    /// The block's hash.
-    pub block_hash: B256,
-    /// The block's time, seconds since 1970.
-    pub timestamp: u64,
-    pub transaction_hash: B256,
-    /// The transaction's index in the block.
-    pub transaction_index: u32,
-    /// The log's index in the block.
-    pub log_index: u64,
-}
-
-impl LogEntry {
-    /// Returns how much this log counts towards a query's limit: one, plus one per full KiB of data. The limit thus
-    /// bounds the response size too.
-    pub fn weight(&self) -> usize {
-        1 + self.log.data.data.len() / 1024
-    }
-}
-
-impl LogFilter {
-    /// Returns whether `log` matches this filter's addresses and topics.
-    pub fn matches(&self, log: &Log) -> bool {
-        let topics = log.topics();
-        (self.addresses.is_empty() || self.addresses.contains(&log.address))
-            && self.topics.len() <= topics.len()
-            && self
-                .topics
-                .iter()
-                .zip(topics)
-                .all(|(wanted, topic)| wanted.is_empty() || wanted.contains(topic))
-    }
-}
 
 impl Ledger {
     /// Returns one page of the logs that match `query`. Only receipts that the index points to are read, so the cost
@@ -167,11 +84,13 @@ impl Inner {
             for (log_index, log) in numbered.filter(|(_, log)| filter.matches(log)) {
                 let entry = LogEntry {
                     log,
-                    height,
-                    block_hash: header.hash,
-                    timestamp: header.header.timestamp,
-                    transaction_hash: stored.transaction_hash,
-                    transaction_index: index,
+                    transaction: stored.transaction_hash,
+                    location: TransactionLocation {
+                        height,
+                        block_hash: header.hash,
+                        timestamp: header.header.timestamp,
+                        index: index.into(),
+                    },
                     log_index,
                 };
                 let Some(left) = room.checked_sub(entry.weight()) else {

@@ -35,13 +35,10 @@ use crate::state::{StateCache, StateHasher};
 use crate::storage::Storage;
 use recent::RecentBlocks;
 
-pub use account_index::{ListedTransaction, Position, TransactionPage, TransactionQuery};
 pub use commit::BlockCommit;
-pub use logs::{LogEntry, LogFilter, LogPage, LogQuery, PageEnd};
 pub use oldest::{Hold, put_oldest, read_oldest};
 pub use open::{OpenOptions, OpenedLedger};
 pub use prepare::PreparedState;
-pub use proof::{AccountProof, SlotProof};
 pub use prune::Sweep;
 pub use read::StoredBlock;
 pub(crate) use snapshot::sealer_history;

@@ -1,36 +1,13 @@
 //! Proofs of accounts and slots against a block's state root (EIP-1186).
 
-use alloy_trie::TrieAccount;
 use althing_types::genesis::StateKind;
-use althing_types::{Address, Bytes, U256};
+use althing_types::query::{AccountProof, SlotProof};
+use althing_types::{Address, U256};
 
 use super::Ledger;
 use crate::state::{LayeredNodes, decode_leaf};
 use crate::trie::{Trie, prove};
 use crate::{LedgerError, records};
-
-/// The result of `eth_getProof`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AccountProof {
-    /// The address of the proven account.
-    pub address: Address,
-    /// The account's leaf in the state trie, or an empty account if it does not exist.
-    pub account: TrieAccount,
-    /// The encoded trie nodes on the path from the state root to the account. They prove its value or its absence.
-    pub account_proof: Vec<Bytes>,
-    /// The proofs of the requested storage slots, in request order.
-    pub storage_proof: Vec<SlotProof>,
-}
-
-/// The Merkle proof of one storage slot.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SlotProof {
-    pub slot: U256,
-    /// The slot's value, which is zero if it was never set.
-    pub value: U256,
-    /// Encoded nodes from the account's storage root towards the slot; empty when the account has no storage.
-    pub proof: Vec<Bytes>,
-}
 
 impl Ledger {
     /// Returns Merkle proofs for an account and some of its slots in the state after block `height`.

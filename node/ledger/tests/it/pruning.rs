@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use alloy_primitives::keccak256;
 use althing_ledger::storage::{Batch, Column, Engine, InMemory, Storage};
-use althing_ledger::{Ledger, LedgerError, LogFilter, LogQuery, OldBlock, OpenOptions, RocksDb, TransactionQuery};
+use althing_ledger::{Ledger, LedgerError, OldBlock, OpenOptions, RocksDb};
 use althing_types::genesis::StateKind;
+use althing_types::query::{LogFilter, LogQuery, TransactionQuery};
 use althing_types::{ChangeSet, Log, Oldest, Part, SealerSet, StateReader, U256};
 
 use crate::suite::support::*;

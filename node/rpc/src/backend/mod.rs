@@ -17,7 +17,9 @@ mod trace;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::permissions::Grantees;
+use althing_types::query::{AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionPage, TransactionQuery};
 use althing_types::status::NodeStatus;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, GroupId, HashFn, NodeId, Oldest, Receipt, RecoveredTransaction,
@@ -27,17 +29,11 @@ use tokio::sync::broadcast;
 
 pub use althing_types::events::{Dropped, GroupEvent};
 pub use bundles::{BundleExchange, SignedBundle};
-pub use call::{
-    AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallFailure, CallOutcome, CallRequest, Cancel,
-    EstimateOutcome, StateOverrides,
-};
-pub use chain::{
-    AccountProof, BlockView, Head, HeaderView, ListedTransaction, LogCursor, LogEntry, LogFilter, LogPage, LogSearch,
-    MinedReceipt, MinedTransaction, PageEnd, SlotProof, TransactionLocation, TransactionPage, TransactionSearch,
-};
+pub use call::{CallContext, CallFailure, CallOutcome, Cancel, EstimateOutcome};
+pub use chain::{BlockView, Head, HeaderView, LogCursor, MinedReceipt, MinedTransaction};
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 pub use pool::{PoolContent, PoolStatus, SubmitError};
-pub use simulation::{BlockPlan, Offer, SimulatedBlock, SimulatedCall, Simulation, SimulationFault, SimulationOutcome};
+pub use simulation::{SimulatedBlock, SimulatedCall, SimulationFault, SimulationOutcome};
 pub use status::{
     ClientVersion, ConsensusStatus, Fork, GroupInfo, PeerHead, PeerInfo, SyncStatus, SyntheticViews, Totals,
 };
@@ -225,10 +221,10 @@ pub trait GroupBackend: Send + Sync {
     /// A mined transaction and its receipt.
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError>;
     /// The newest mined transactions that a search wants, as far as its limits allow.
-    fn transactions(&self, search: &TransactionSearch, cancel: &Cancel) -> Result<TransactionPage, BackendError>;
+    fn transactions(&self, search: &TransactionQuery, cancel: &Cancel) -> Result<TransactionPage, BackendError>;
     /// The events that pass, in order, of as many whole blocks as the search's limits allow.
-    fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError>;
-    /// The events that pass in one block from a cursor on, and the cursor after them. They are limited like [`LogSearch::results`], but
+    fn logs(&self, search: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError>;
+    /// The events that pass in one block from a cursor on, and the cursor after them. They are limited like [`LogQuery::limit`], but
     /// the first is taken whatever its size.
     fn block_logs(
         &self,

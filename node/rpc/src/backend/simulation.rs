@@ -1,46 +1,8 @@
 //! Blocks of calls that build on each other (`eth_simulateV1`).
 
-use std::collections::BTreeMap;
+use althing_types::Log;
 
-use alloy_consensus::TxType;
-use althing_types::{Address, Log};
-
-use super::{BlockOverrides, BlockView, CallOutcome, CallRequest, StateOverrides};
-
-/// A request to simulate.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Simulation {
-    pub blocks: Vec<BlockPlan>,
-    /// Whether calls are held to the rules of transactions.
-    pub validation: bool,
-    /// Whether each transfer of value appears among the events.
-    pub trace_transfers: bool,
-}
-
-/// One block of it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BlockPlan {
-    /// Applied before its first call, and kept for later blocks.
-    pub state: StateOverrides,
-    /// For this block alone.
-    pub block: BlockOverrides,
-    /// `BLOBBASEFEE`.
-    pub blob_base_fee: Option<u64>,
-    /// New addresses for precompiled contracts, in this block alone.
-    pub moves: BTreeMap<Address, Address>,
-    pub calls: Vec<(CallRequest, Offer)>,
-}
-
-/// The type of a transaction, and the prices that it offers in wei.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Offer {
-    /// A type that has the lists of its call.
-    pub kind: TxType,
-    /// `gasPrice` or `maxFeePerGas`.
-    pub max_fee: u128,
-    /// `maxPriorityFeePerGas`.
-    pub tip: u128,
-}
+use super::{BlockView, CallOutcome};
 
 /// A block that was simulated.
 #[derive(Clone, Debug, PartialEq, Eq)]

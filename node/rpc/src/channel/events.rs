@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use althing_types::query::{LogEntry, LogFilter};
 use althing_types::text::shortened;
 use althing_types::{Address, B256, Bytes, GroupId};
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::commits::{Commits, RETRY};
 use super::frame::{Frame, NO_SEQ, kind, split_topic, with_topic};
 use super::link::Link;
-use crate::backend::{Cancel, GroupBackend, GroupUnavailable, LogCursor, LogEntry, LogFilter};
+use crate::backend::{Cancel, GroupBackend, GroupUnavailable, LogCursor};
 use crate::blocking;
 use crate::error::RpcError;
 use crate::eth::next_logs;

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use alloy_eips::eip2930::AccessList;
 use althing_types::Address;
+use althing_types::call::CallRequest;
 use serde::Serialize;
 
-use crate::backend::{CallContext, CallOutcome, CallRequest, EstimateOutcome, GroupBackend};
+use crate::backend::{CallContext, CallOutcome, EstimateOutcome, GroupBackend};
 use crate::error::RpcError;
 use crate::session::{Answer, Call};
 use crate::types::{
-    AccessListItem, AccountOverrideObject, BlockOverridesObject, BlockSelector, CallArguments, Quantity,
-    access_list_object, block_overrides, state_overrides,
+    AccountOverrideObject, BlockOverridesObject, BlockSelector, CallArguments, Quantity, block_overrides,
+    state_overrides,
 };
 
 pub(super) fn request(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallRequest, RpcError> {
@@ -67,7 +69,7 @@ pub(super) fn estimate(call: &Call<'_>) -> Answer {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct AccessListObject {
-    access_list: Vec<AccessListItem>,
+    access_list: AccessList,
     gas_used: Quantity,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
@@ -78,8 +80,8 @@ pub(super) fn create_access_list(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let outcome = group.access_list(&request(call, &*group)?, &context(call, &*group, true)?)?;
     call.answer(&AccessListObject {
-        access_list: access_list_object(outcome.list),
+        access_list: outcome.access_list,
         gas_used: Quantity(outcome.gas_used),
-        error: outcome.failure.map(|failure| RpcError::from(failure).message),
+        error: outcome.error,
     })
 }

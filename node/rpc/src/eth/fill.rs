@@ -1,13 +1,15 @@
 //! `eth_fillTransaction`. viem asks it first, in place of nonce, estimate and fees.
 
 use alloy_consensus::TxType;
+use alloy_eips::eip2930::AccessList;
 use alloy_eips::eip7702::SignedAuthorization;
+use althing_types::call::PlannedCall;
 use althing_types::{Address, Bytes, U256};
 use serde::Serialize;
 
 use crate::backend::{CallContext, EstimateOutcome};
 use crate::session::{Answer, Call};
-use crate::types::{AccessListItem, CallArguments, Quantity, access_list_object};
+use crate::types::{CallArguments, Quantity};
 
 #[derive(Serialize)]
 struct Filled {
@@ -31,7 +33,7 @@ struct UnsignedObject {
     #[serde(skip_serializing_if = "Option::is_none")]
     max_priority_fee_per_gas: Option<U256>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    access_list: Option<Vec<AccessListItem>>,
+    access_list: Option<AccessList>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     authorization_list: Vec<SignedAuthorization>,
 }
@@ -41,8 +43,13 @@ pub(super) fn fill(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let chain_id = group.info().evm_chain_id;
     let arguments: CallArguments = call.arguments.required(0, "transaction")?;
-    let offer = arguments.offer()?;
-    let request = arguments.request(chain_id)?;
+    let PlannedCall {
+        request,
+        nonce,
+        kind,
+        max_fee,
+        tip,
+    } = arguments.planned(chain_id)?;
     let context = CallContext {
         height: group.head().height,
         in_next_block: true,
@@ -56,23 +63,23 @@ pub(super) fn fill(call: &Call<'_>) -> Answer {
             EstimateOutcome::Failed(failure) => return Err(failure.into()),
         },
     };
-    let nonce = match request.nonce {
+    let nonce = match nonce {
         Some(nonce) => nonce,
-        None => group.pending_nonce(&request.from.unwrap_or_default())?,
+        None => group.pending_nonce(&request.from)?,
     };
-    let has_tip = matches!(offer.kind, TxType::Eip1559 | TxType::Eip7702);
+    let has_tip = matches!(kind, TxType::Eip1559 | TxType::Eip7702);
     let tx = UnsignedObject {
-        kind: Quantity(u8::from(offer.kind).into()),
+        kind: Quantity(u8::from(kind).into()),
         chain_id: Quantity(chain_id),
         nonce: Quantity(nonce),
         to: request.to,
         gas: Quantity(gas),
         value: request.value,
         input: request.input,
-        gas_price: U256::from(offer.max_fee),
-        max_fee_per_gas: has_tip.then(|| U256::from(offer.max_fee)),
-        max_priority_fee_per_gas: has_tip.then(|| U256::from(offer.tip)),
-        access_list: (offer.kind != TxType::Legacy).then(|| access_list_object(request.access_list)),
+        gas_price: U256::from(max_fee),
+        max_fee_per_gas: has_tip.then(|| U256::from(max_fee)),
+        max_priority_fee_per_gas: has_tip.then(|| U256::from(tip)),
+        access_list: (kind != TxType::Legacy).then_some(request.access_list),
         authorization_list: request.authorizations,
     };
     call.answer(&Filled { tx })

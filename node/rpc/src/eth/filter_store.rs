@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_types::GroupId;
+use althing_types::query::LogFilter;
 use althing_types::rpc_code::SERVER;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio::sync::broadcast::Receiver;
 
-use crate::backend::{GroupEvent, LogCursor, LogFilter};
+use crate::backend::{GroupEvent, LogCursor};
 use crate::error::RpcError;
 use crate::limits::Limits;
 use crate::limits::permits::{ClientId, Permit, PermitPool};

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use althing_types::B256;
+use althing_types::query::LogFilter;
 use parking_lot::Mutex;
 use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 
-use crate::backend::{GroupBackend, GroupEvent, LogCursor, LogFilter};
+use crate::backend::{GroupBackend, GroupEvent, LogCursor};
 use crate::error::RpcError;
 use crate::eth::filter_store::{FilterState, Owner, not_found};
 use crate::eth::logs::{next_logs, objects, search};
 use crate::session::{Answer, Call};
-use crate::types::{BlockSelector, LogQuery, RangeQuery};
+use crate::types::{BlockSelector, LogArguments, RangeQuery};
 
 fn install(call: &Call<'_>, state: FilterState) -> Answer {
     let session = call.session;
@@ -25,7 +26,7 @@ fn install(call: &Call<'_>, state: FilterState) -> Answer {
 
 /// `eth_newFilter`.
 pub(super) fn new_filter(call: &Call<'_>) -> Answer {
-    let query: LogQuery = call.arguments.required(0, "filter")?;
+    let query: LogArguments = call.arguments.required(0, "filter")?;
     let (range, filter) = query.split(call.limits())?;
     let next = call.group()?.head().height + 1;
     let next = LogCursor::at(match range {

@@ -1,9 +1,9 @@
 //! `althing_getTransactions`: the newest transactions of the group or of one account, in pages.
 
+use althing_types::query::{ListedTransaction, TransactionQuery};
 use althing_types::{Address, B256, Bytes, U256};
 use serde::{Deserialize, Serialize};
 
-use crate::backend::{ListedTransaction, TransactionSearch};
 use crate::error::RpcError;
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
@@ -88,7 +88,7 @@ pub(super) fn transactions(call: &Call<'_>) -> Answer {
         let index = u32::try_from(before.transaction_index.0).unwrap_or(u32::MAX);
         (before.block_number.0, index)
     });
-    let search = TransactionSearch {
+    let search = TransactionQuery {
         account: query.account,
         before,
         limit,

@@ -1,18 +1,20 @@
 //! Events.
 
-use crate::backend::{Cancel, GroupBackend, LogCursor, LogEntry, LogFilter, LogSearch, PageEnd};
+use althing_types::query::{LogEntry, LogFilter, LogQuery, PageEnd};
+
+use crate::backend::{Cancel, GroupBackend, LogCursor};
 use crate::error::RpcError;
 use crate::eth::objects::LogObject;
 use crate::limits::Limits;
 use crate::session::{Answer, Call};
-use crate::types::{LogQuery, RangeQuery};
+use crate::types::{LogArguments, RangeQuery};
 
 /// An upper bound on the JSON of an event with less than a KiB of data, and of each further KiB.
 const RESULT_BYTES: usize = 3 << 10;
 
 /// `eth_getLogs`.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
-    let query: LogQuery = call.arguments.required(0, "filter")?;
+    let query: LogArguments = call.arguments.required(0, "filter")?;
     let (range, filter) = query.split(call.limits())?;
     search(call, &*call.group()?, &range, &filter)
 }
@@ -25,7 +27,7 @@ pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQue
     let (why, next) = match page.end {
         PageEnd::Complete => return objects(call, &page.entries),
         PageEnd::Full(next) if next == from => return Err(crowded_block(&search)),
-        PageEnd::Full(next) => (format!("query returned more than {} results", search.results), next),
+        PageEnd::Full(next) => (format!("query returned more than {} results", search.limit), next),
         PageEnd::Work(next) => (format!("query needs more than {} reads", search.work), next),
     };
     // Indexers find the range by these words, which hosted Ethereum nodes use.
@@ -36,23 +38,23 @@ pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQue
 }
 
 /// A page must fit into an answer, or a filter would never get past it.
-fn within<'a>(limits: &Limits, from: u64, to: u64, filter: &'a LogFilter) -> LogSearch<'a> {
+fn within(limits: &Limits, from: u64, to: u64, filter: &LogFilter) -> LogQuery {
     let fitting = limits.response_bytes as usize / RESULT_BYTES;
-    LogSearch {
+    LogQuery {
         from,
         to,
-        filter,
-        results: limits.log_results.min(fitting.max(1)),
+        filter: filter.clone(),
+        limit: limits.log_results.min(fitting.max(1)),
         work: limits.log_work,
     }
 }
 
 /// It avoids the words at which indexers shorten their range, since no range helps.
-fn crowded_block(search: &LogSearch<'_>) -> RpcError {
+fn crowded_block(search: &LogQuery) -> RpcError {
     RpcError::limit(format!(
         "block {:#x} alone has more matching events than one answer holds ({}; each full KiB of data counts as one more); \
          narrow the filter, or call eth_getTransactionReceipt for each of the block's transactions",
-        search.from, search.results
+        search.from, search.limit
     ))
 }
 
@@ -80,5 +82,5 @@ pub(crate) fn next_logs(
             PageEnd::Full(next) | PageEnd::Work(next) => return Ok((page.entries, LogCursor::at(next))),
         }
     }
-    Ok(group.block_logs(from, filter, search.results)?)
+    Ok(group.block_logs(from, filter, search.limit)?)
 }

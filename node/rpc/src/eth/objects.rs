@@ -2,46 +2,24 @@
 //! without is here, in the form that client takes.
 
 use alloy_consensus::{EMPTY_OMMER_ROOT_HASH, Header, Transaction as _, TxEnvelope, Typed2718};
+use alloy_eips::eip2930::AccessList;
 use alloy_eips::eip7702::SignedAuthorization;
 use alloy_rlp::Encodable;
+use althing_types::query::{LogEntry, TransactionLocation};
 use althing_types::transaction::Envelope;
 use althing_types::{Address, B256, Bloom, Bytes, FiscoTransaction, Log, Receipt, RecoveredTransaction, Steps, U256};
 use serde::Serialize;
 
-use crate::backend::{BlockView, LogEntry, MinedReceipt, TransactionLocation};
-use crate::types::{AccessListItem, Quantity, access_list_object};
+use crate::backend::{BlockView, MinedReceipt};
+use crate::types::Quantity;
 
 /// A header, also the notification of a new one.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct HeaderObject<'a> {
     hash: B256,
-    parent_hash: B256,
-    sha3_uncles: B256,
-    miner: Address,
-    state_root: B256,
-    transactions_root: B256,
-    receipts_root: B256,
-    logs_bloom: &'a Bloom,
-    difficulty: U256,
-    number: Quantity,
-    gas_limit: Quantity,
-    gas_used: Quantity,
-    timestamp: Quantity,
-    extra_data: &'a Bytes,
-    mix_hash: B256,
-    nonce: alloy_primitives::B64,
-    base_fee_per_gas: Quantity,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    withdrawals_root: Option<B256>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    blob_gas_used: Option<Quantity>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    excess_blob_gas: Option<Quantity>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    parent_beacon_block_root: Option<B256>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    requests_hash: Option<B256>,
+    #[serde(flatten)]
+    header: &'a Header,
     #[serde(flatten)]
     aura: Option<AuraFields>,
 }
@@ -59,27 +37,7 @@ impl<'a> HeaderObject<'a> {
     pub(crate) fn new(hash: B256, header: &'a Header) -> Self {
         Self {
             hash,
-            parent_hash: header.parent_hash,
-            sha3_uncles: header.ommers_hash,
-            miner: header.beneficiary,
-            state_root: header.state_root,
-            transactions_root: header.transactions_root,
-            receipts_root: header.receipts_root,
-            logs_bloom: &header.logs_bloom,
-            difficulty: header.difficulty,
-            number: Quantity(header.number),
-            gas_limit: Quantity(header.gas_limit),
-            gas_used: Quantity(header.gas_used),
-            timestamp: Quantity(header.timestamp),
-            extra_data: &header.extra_data,
-            mix_hash: header.mix_hash,
-            nonce: header.nonce,
-            base_fee_per_gas: Quantity(header.base_fee_per_gas.unwrap_or_default()),
-            withdrawals_root: header.withdrawals_root,
-            blob_gas_used: header.blob_gas_used.map(Quantity),
-            excess_blob_gas: header.excess_blob_gas.map(Quantity),
-            parent_beacon_block_root: header.parent_beacon_block_root,
-            requests_hash: header.requests_hash,
+            header,
             aura: None,
         }
     }
@@ -87,7 +45,7 @@ impl<'a> HeaderObject<'a> {
     /// Adds `author` and `step` if the group has steps.
     pub(crate) fn with_step(mut self, steps: Option<Steps>, unix_ms: u64) -> Self {
         self.aura = steps.map(|steps| AuraFields {
-            author: self.miner,
+            author: self.header.beneficiary,
             step: steps.at(unix_ms).to_string(),
         });
         self
@@ -187,7 +145,7 @@ pub(crate) struct TransactionObject<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     chain_id: Option<Quantity>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    access_list: Option<Vec<AccessListItem>>,
+    access_list: Option<&'a AccessList>,
     #[serde(skip_serializing_if = "Option::is_none")]
     authorization_list: Option<&'a [SignedAuthorization]>,
     v: Quantity,
@@ -241,13 +199,7 @@ impl<'a> TransactionObject<'a> {
             value: envelope.value(),
             input: envelope.input(),
             chain_id: envelope.chain_id().map(Quantity),
-            access_list: envelope.access_list().map(|list| {
-                let items = list
-                    .iter()
-                    .map(|item| (item.address, item.storage_keys.clone()))
-                    .collect();
-                access_list_object(items)
-            }),
+            access_list: envelope.access_list(),
             authorization_list: envelope.authorization_list(),
             v: Quantity(match (typed, envelope.chain_id()) {
                 (true, _) => parity,

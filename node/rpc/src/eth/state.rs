@@ -129,10 +129,10 @@ pub(super) fn proof(call: &Call<'_>) -> Answer {
     let height = height(call, 2, &*group)?;
     let keys: Vec<U256> = slots.iter().map(|slot| slot.1).collect();
     let proof = group.proof(&address, &keys, height)?;
-    let storage_proof = slots.into_iter().zip(proof.slots);
+    let storage_proof = slots.into_iter().zip(proof.storage_proof);
     call.answer(&ProofObject {
         address,
-        account_proof: proof.nodes,
+        account_proof: proof.account_proof,
         balance: proof.account.balance,
         code_hash: if proof.account.code_hash.is_zero() {
             EMPTY_CODE_HASH
@@ -140,12 +140,12 @@ pub(super) fn proof(call: &Call<'_>) -> Answer {
             proof.account.code_hash
         },
         nonce: Quantity(proof.account.nonce),
-        storage_hash: proof.storage_root,
+        storage_hash: proof.account.storage_root,
         storage_proof: storage_proof
             .map(|(Slot(key, _), slot)| SlotProofObject {
                 key,
                 value: slot.value,
-                proof: slot.nodes,
+                proof: slot.proof,
             })
             .collect(),
     })

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_types::B256;
+use althing_types::query::LogFilter;
 use althing_types::rpc_code::INTERNAL;
 use althing_types::text::shortened;
 use jsonrpsee::server::{IdProvider, PendingSubscriptionSink, RegisterMethodError, RpcModule, SubscriptionSink};
@@ -13,14 +14,14 @@ use serde_json::value::RawValue;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 use tokio::time::Instant;
 
-use crate::backend::{Cancel, GroupBackend, GroupEvent, GroupUnavailable, LogCursor, LogFilter};
+use crate::backend::{Cancel, GroupBackend, GroupEvent, GroupUnavailable, LogCursor};
 use crate::blocking;
 use crate::error::RpcError;
 use crate::eth::logs::next_logs;
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
 use crate::limits::permits::Permit;
 use crate::session::{Call, Session, json};
-use crate::types::LogQuery;
+use crate::types::LogArguments;
 
 /// Subscription ids as Ethereum's clients expect them: hex strings.
 #[derive(Debug)]
@@ -68,7 +69,7 @@ fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, R
     let topic = match name.as_str() {
         "newHeads" => Topic::Heads,
         "logs" => {
-            let query: LogQuery = call.arguments.optional(1, "filter")?.unwrap_or_default();
+            let query: LogArguments = call.arguments.optional(1, "filter")?.unwrap_or_default();
             Topic::Logs(query.split(call.limits())?.1)
         }
         "newPendingTransactions" => Topic::Pending {

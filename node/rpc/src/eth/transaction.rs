@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use althing_types::query::TransactionLocation;
 use althing_types::{B256, Bytes, RecoveredTransaction};
 use futures::future::BoxFuture;
 use tokio::time::Instant;
 
-use crate::backend::{Cancel, TransactionLocation};
+use crate::backend::Cancel;
 use crate::error::RpcError;
 use crate::eth::block::requested_block;
 use crate::eth::objects::{ReceiptObject, TransactionObject};

@@ -1,6 +1,7 @@
 //! Blocks, transactions and receipts as FISCO's SDKs read them.
 
 use alloy_consensus::{Transaction as _, TxEnvelope};
+use althing_types::query::TransactionLocation;
 use althing_types::transaction::Envelope;
 use althing_types::{
     Address, B256, Bloom, Bytes, CommitCertificate, FiscoReceipt, FiscoTransaction, Header, Log, NodeId,
@@ -8,7 +9,7 @@ use althing_types::{
 };
 use serde::{Serialize, Serializer};
 
-use crate::backend::{BlockView, GroupInfo, HeaderView, MinedReceipt, TransactionLocation};
+use crate::backend::{BlockView, GroupInfo, HeaderView, MinedReceipt};
 use crate::fisco::result::status_name;
 use crate::types::Quantity;
 

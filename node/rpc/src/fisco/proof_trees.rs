@@ -3,12 +3,13 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use althing_types::query::TransactionLocation;
 use althing_types::rpc_code::INTERNAL;
 use althing_types::{B256, ProofRoots, ProofTree};
 use lru::LruCache;
 use parking_lot::Mutex;
 
-use crate::backend::{GroupBackend, TransactionLocation};
+use crate::backend::GroupBackend;
 use crate::error::RpcError;
 use crate::fisco::error;
 

@@ -1,10 +1,11 @@
 //! Transactions and receipts with the proofs that lead to their block's roots.
 
 use alloy_primitives::hex;
+use althing_types::query::TransactionLocation;
 use althing_types::{B256, ProofTree};
 use serde::Serialize;
 
-use crate::backend::{GroupBackend, MinedReceipt, TransactionLocation};
+use crate::backend::{GroupBackend, MinedReceipt};
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
 use crate::fisco::parameters::{group, mined_receipt};

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use althing_types::call::CallRequest;
 use althing_types::{Address, B256, Bytes, U256};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use crate::backend::{CallContext, CallFailure, CallOutcome, CallRequest, Cancel, GroupBackend};
+use crate::backend::{CallContext, CallFailure, CallOutcome, Cancel, GroupBackend};
 use crate::blocking::submit_to_pool;
 use crate::error::RpcError;
 use crate::fisco::error;
@@ -128,7 +129,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
         .to
         .ok_or_else(|| RpcError::invalid("invalid argument 1 (call): Call needs the 'to' field"))?;
     let request = CallRequest {
-        from: Some(from),
+        from,
         to: Some(to),
         value: parameters.value.unwrap_or_default(),
         input: parameters.data.unwrap_or_default(),

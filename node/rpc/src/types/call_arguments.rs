@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use alloy_consensus::TxType;
+use alloy_eips::eip2930::{AccessList, AccessListItem};
 use alloy_eips::eip7702::SignedAuthorization;
 use alloy_primitives::U128;
+use althing_types::call::{AccountOverride, BlockOverrides, CallRequest, PlannedCall, StateOverrides, StorageOverride};
 use althing_types::{Address, B256, Bytes, U256};
+use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
 
-use crate::backend::{AccountOverride, BlockOverrides, CallRequest, Offer, StateOverrides};
+use crate::backend::BackendError;
 use crate::error::RpcError;
 use crate::types::{Quantity, slot};
 
@@ -29,19 +31,30 @@ pub(crate) struct CallArguments {
     input: Option<Bytes>,
     data: Option<Bytes>,
     nonce: Option<Quantity>,
-    access_list: Option<Vec<AccessListItem>>,
+    access_list: Option<Vec<AccessListArgument>>,
     authorization_list: Option<Vec<SignedAuthorization>>,
     blob_versioned_hashes: Option<Vec<IgnoredAny>>,
     chain_id: Option<Quantity>,
 }
 
-/// A contract and its slots.
-#[derive(Debug, Deserialize, Serialize)]
+/// An entry of an access list in a request. Unlike [`AccessListItem`], it may omit `storageKeys`.
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AccessListItem {
+struct AccessListArgument {
     address: Address,
     #[serde(default)]
     storage_keys: Vec<B256>,
+}
+
+/// The type of a transaction, and the prices that it offers in wei.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Offer {
+    /// A type that has the lists of its call.
+    kind: TxType,
+    /// `gasPrice` or `maxFeePerGas`.
+    max_fee: u128,
+    /// `maxPriorityFeePerGas`.
+    tip: u128,
 }
 
 /// An empty list is like none.
@@ -75,7 +88,7 @@ impl CallArguments {
     }
 
     /// The fields that only a transaction needs. A missing price is the lowest that is valid.
-    pub(crate) fn offer(&self) -> Result<Offer, RpcError> {
+    fn offer(&self) -> Result<Offer, RpcError> {
         if self.gas_price.is_some() && self.max_fee_per_gas.or(self.max_priority_fee_per_gas).is_some() {
             return Err(RpcError::invalid(
                 "both gasPrice and (maxFeePerGas or maxPriorityFeePerGas) specified",
@@ -90,6 +103,19 @@ impl CallArguments {
             )));
         }
         Ok(Offer { kind, max_fee, tip })
+    }
+
+    /// Returns the call together with the fields that make a transaction of it.
+    pub(crate) fn planned(self, chain_id: u64) -> Result<PlannedCall, RpcError> {
+        let Offer { kind, max_fee, tip } = self.offer()?;
+        let nonce = self.nonce.map(|nonce| nonce.0);
+        Ok(PlannedCall {
+            request: self.request(chain_id)?,
+            nonce,
+            kind,
+            max_fee,
+            tip,
+        })
     }
 
     /// The call for the chain with this id.
@@ -114,29 +140,19 @@ impl CallArguments {
                 "a call with \"authorizationList\" cannot create a contract; set \"to\"",
             ));
         }
-        let access_list = self.access_list.unwrap_or_default();
+        let items = self.access_list.into_iter().flatten();
+        let items = items.map(|AccessListArgument { address, storage_keys }| AccessListItem { address, storage_keys });
         Ok(CallRequest {
-            from: self.from,
+            from: self.from.unwrap_or_default(),
             to: self.to,
             gas: self.gas.map(|gas| gas.0),
             value: self.value.unwrap_or_default(),
             input,
             is_fisco: false,
-            nonce: self.nonce.map(|nonce| nonce.0),
-            access_list: access_list
-                .into_iter()
-                .map(|item| (item.address, item.storage_keys))
-                .collect(),
+            access_list: AccessList(items.collect()),
             authorizations,
         })
     }
-}
-
-/// The JSON form of an access list.
-pub(crate) fn access_list_object(list: Vec<(Address, Vec<B256>)>) -> Vec<AccessListItem> {
-    list.into_iter()
-        .map(|(address, storage_keys)| AccessListItem { address, storage_keys })
-        .collect()
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -180,17 +196,21 @@ fn account_override(address: Address, object: AccountOverrideObject) -> Result<A
             "account {address}: movePrecompileToAddress is supported only by eth_simulateV1"
         )));
     }
-    if object.state.is_some() && object.state_diff.is_some() {
-        return Err(RpcError::invalid(format!(
-            "account {address} has both 'state' and 'stateDiff'"
-        )));
-    }
+    let storage = match (object.state, object.state_diff) {
+        (Some(_), Some(_)) => {
+            return Err(RpcError::invalid(format!(
+                "account {address} has both 'state' and 'stateDiff'"
+            )));
+        }
+        (Some(slots), None) => StorageOverride::Replace(storage(address, slots)?),
+        (None, Some(slots)) if !slots.is_empty() => StorageOverride::Patch(storage(address, slots)?),
+        (None, _) => StorageOverride::Keep,
+    };
     Ok(AccountOverride {
         balance: object.balance,
         nonce: object.nonce.map(|nonce| nonce.0),
         code: object.code,
-        state: object.state.map(|slots| storage(address, slots)).transpose()?,
-        state_diff: storage(address, object.state_diff.unwrap_or_default())?,
+        storage,
     })
 }
 
@@ -216,7 +236,7 @@ pub(crate) struct BlockOverridesObject {
     #[serde(alias = "random")]
     prev_randao: Option<B256>,
     #[serde(alias = "baseFee")]
-    base_fee_per_gas: Option<U256>,
+    pub(super) base_fee_per_gas: Option<U256>,
     block_hash: Option<BTreeMap<String, B256>>,
     /// This and the next are read only by a simulation.
     pub(super) blob_base_fee: Option<Quantity>,
@@ -232,21 +252,27 @@ pub(crate) fn block_overrides(object: BlockOverridesObject, limit: usize) -> Res
             hashes.len()
         )));
     }
-    let height = |text: &str| Quantity::parse(text).or_else(|| text.parse().ok());
-    let read = |(key, hash): (String, B256)| match height(&key) {
-        Some(height) => Ok((height, hash)),
-        None => Err(RpcError::invalid(
+    let is_height = |text: &String| Quantity::parse(text).is_some() || text.parse::<u64>().is_ok();
+    if !hashes.keys().all(is_height) {
+        return Err(RpcError::invalid(
             "block overrides: a key of blockHash is a block number",
-        )),
-    };
+        ));
+    }
+    // These two overrides would otherwise be silently ignored.
+    if let Some(found) = object.base_fee_per_gas.filter(|fee| !fee.is_zero()) {
+        let why = format!("block override baseFee: found {found}, the base fee of this ledger is always 0");
+        return Err(BackendError::Unsupported(why).into());
+    }
+    if !hashes.is_empty() {
+        let why = "block override blockHash: block hashes cannot be replaced; leave it out";
+        return Err(BackendError::Unsupported(why.to_owned()).into());
+    }
     Ok(BlockOverrides {
         number: object.number.map(|n| n.0),
         timestamp: object.time.map(|n| n.0),
         gas_limit: object.gas_limit.map(|n| n.0),
         beneficiary: object.fee_recipient,
-        prev_randao: object.prev_randao,
-        base_fee: object.base_fee_per_gas,
-        block_hashes: hashes.into_iter().map(read).collect::<Result<_, _>>()?,
+        prevrandao: object.prev_randao,
     })
 }
 

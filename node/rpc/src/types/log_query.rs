@@ -1,10 +1,11 @@
 //! The filter object of `eth_getLogs`, `eth_newFilter` and `eth_subscribe`.
 
+use althing_types::query::LogFilter;
 use althing_types::rpc_code::SERVER;
 use althing_types::{Address, B256};
 use serde::Deserialize;
 
-use crate::backend::{GroupBackend, LogFilter};
+use crate::backend::GroupBackend;
 use crate::error::RpcError;
 use crate::limits::Limits;
 use crate::types::BlockSelector;
@@ -12,7 +13,7 @@ use crate::types::BlockSelector;
 /// A filter object.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(crate) struct LogQuery {
+pub(crate) struct LogArguments {
     from_block: Option<BlockSelector>,
     to_block: Option<BlockSelector>,
     block_hash: Option<B256>,
@@ -50,7 +51,7 @@ pub(crate) enum RangeQuery {
     },
 }
 
-impl LogQuery {
+impl LogArguments {
     /// Checks the object against the limits and splits it.
     pub(crate) fn split(self, limits: &Limits) -> Result<(RangeQuery, LogFilter), RpcError> {
         let range = match (self.block_hash, self.from_block, self.to_block) {
@@ -134,7 +135,7 @@ mod tests {
     use super::*;
 
     fn split(json: &str) -> Result<(RangeQuery, LogFilter), RpcError> {
-        serde_json::from_str::<LogQuery>(json)
+        serde_json::from_str::<LogArguments>(json)
             .unwrap()
             .split(&Limits::default())
     }

@@ -10,9 +10,8 @@ mod simulation;
 pub(crate) use arguments::{Arguments, check_shape};
 pub(crate) use block_selector::BlockSelector;
 pub(crate) use call_arguments::{
-    AccessListItem, AccountOverrideObject, BlockOverridesObject, CallArguments, access_list_object, block_overrides,
-    state_overrides,
+    AccountOverrideObject, BlockOverridesObject, CallArguments, block_overrides, state_overrides,
 };
-pub(crate) use log_query::{LogQuery, RangeQuery};
+pub(crate) use log_query::{LogArguments, RangeQuery};
 pub(crate) use quantity::{Quantity, slot};
 pub(crate) use simulation::SimulationArguments;

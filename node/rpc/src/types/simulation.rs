@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use althing_types::Address;
+use althing_types::call::{BlockPlan, Simulation};
 use serde::Deserialize;
 
-use crate::backend::{BlockPlan, Simulation, SimulationFault};
+use crate::backend::SimulationFault;
 use crate::error::RpcError;
 use crate::types::{AccountOverrideObject, BlockOverridesObject, CallArguments, block_overrides, state_overrides};
 
@@ -55,7 +56,7 @@ impl SimulationArguments {
 
 impl BlockArguments {
     fn plan(self, chain_id: u64, limit: usize) -> Result<BlockPlan, RpcError> {
-        let block = self.block_overrides.unwrap_or_default();
+        let mut block = self.block_overrides.unwrap_or_default();
         if block
             .withdrawals
             .as_ref()
@@ -66,7 +67,7 @@ impl BlockArguments {
             ));
         }
         let calls = self.calls.into_iter().flatten();
-        let calls = calls.map(|call| call.offer().and_then(|offer| Ok((call.request(chain_id)?, offer))));
+        let calls = calls.map(|call| call.planned(chain_id));
         let mut accounts = self.state_overrides.unwrap_or_default();
         let moves = accounts
             .iter_mut()
@@ -74,6 +75,8 @@ impl BlockArguments {
         Ok(BlockPlan {
             moves: moves.collect(),
             state: state_overrides(accounts, limit)?,
+            // Unlike a call, a simulation may have a base fee.
+            base_fee: block.base_fee_per_gas.take().unwrap_or_default().saturating_to(),
             blob_base_fee: block.blob_base_fee.map(|fee| fee.0),
             block: block_overrides(block, limit)?,
             calls: calls.collect::<Result<_, RpcError>>()?,

@@ -9,10 +9,11 @@ use alloy_consensus::{
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, logs_bloom};
 use althing_types::block::header_hash;
+use althing_types::call::PlannedCall;
 use althing_types::{B256, Bloom, Bytes, Header, Receipt, RecoveredTransaction, Transaction, U256};
 use revm::context::{BlockEnv, TxEnv};
 
-use super::{PlannedCall, SimulatedBlock, SimulatedCall};
+use super::{SimulatedBlock, SimulatedCall};
 use crate::{CallOutcome, InvalidReason, Rules, status, transfers};
 
 const NO_SIGNATURE: Signature = Signature::new(U256::ZERO, U256::ZERO, false);

@@ -5,10 +5,9 @@ mod assembly;
 mod state;
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 
-use alloy_consensus::TxType;
 use alloy_primitives::map::AddressMap;
+use althing_types::call::{BlockPlan, PlannedCall, Simulation};
 use althing_types::{Address, B256, Header, RecoveredTransaction, StateError};
 use revm::context::result::ExecutionResult;
 use revm::context::{BlockEnv, JournalTr, TxEnv};
@@ -16,10 +15,7 @@ use revm::context_interface::block::BlobExcessGasAndPrice;
 use revm::handler::EthPrecompiles;
 
 use self::state::SimulatedState;
-use super::{
-    BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, StateOverrides, allowance, block_env, call_error,
-    environment, outcome,
-};
+use super::{CallContext, CallError, CallOutcome, allowance, block_env, call_error, environment, outcome};
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
 use crate::footprint::Footprint;
 use crate::prices::CODE_BYTES_MAX;
@@ -36,50 +32,6 @@ const CALLS_MAX: usize = 1_000;
 const RESULT_BYTES_MAX: usize = 12 << 20;
 /// The approximate size of a log in JSON, excluding its data, in bytes.
 const EVENT_BYTES: usize = 256;
-
-/// The parameters of an `eth_simulateV1` request.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Simulation {
-    /// The height of the block on whose state the simulation starts.
-    pub parent: u64,
-    pub blocks: Vec<BlockPlan>,
-    /// Whether calls must satisfy the nonce, fee and work rules of real transactions. A contract may still be the
-    /// sender.
-    pub validation: bool,
-    /// Whether each value transfer is reported as a synthetic ERC-20 `Transfer` log.
-    pub trace_transfers: bool,
-}
-
-/// The overrides and calls of one block to simulate.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BlockPlan {
-    /// Account overrides, which are applied before the block's first call and persist in later blocks.
-    pub state: StateOverrides,
-    /// Overrides of this block's fields. If `gas_limit` is set, the calls share that gas as on Ethereum; otherwise each
-    /// gets a transaction's limit.
-    pub block: BlockOverrides,
-    /// The value of `BASEFEE` and `GASPRICE`. It is not charged.
-    pub base_fee: u64,
-    /// The value of `BLOBBASEFEE`.
-    pub blob_base_fee: Option<u64>,
-    /// Relocates Ethereum's precompiled contracts for this block. Maps each original address to the new one.
-    pub moves: BTreeMap<Address, Address>,
-    pub calls: Vec<PlannedCall>,
-}
-
-/// A call to simulate, with the additional fields needed to represent it as a transaction.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PlannedCall {
-    pub request: CallRequest,
-    /// The transaction's nonce, or `None` for the sender's next nonce.
-    pub nonce: Option<u64>,
-    /// The transaction type, which must support the request's access list and authorisations.
-    pub kind: TxType,
-    /// The maximum fee per gas, in wei.
-    pub max_fee: u128,
-    /// The maximum priority fee per gas, in wei.
-    pub tip: u128,
-}
 
 /// A block that was simulated. Its header has no state root.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,13 +97,19 @@ pub enum CallRefusal {
 /// # Errors
 ///
 /// Fails if the blocks are out of order, a call or an override is invalid, or a limit is exceeded.
-pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Vec<SimulatedBlock>, SimulationError> {
+///
+/// `base_height` is the height of the block whose state the simulation starts from.
+pub fn simulate(
+    context: &CallContext<'_>,
+    base_height: u64,
+    simulation: &Simulation,
+) -> Result<Vec<SimulatedBlock>, SimulationError> {
     let calls: usize = simulation.blocks.iter().map(|plan| plan.calls.len()).sum();
     if calls > CALLS_MAX {
         return Err(SimulationError::Limit(format!("{calls} calls, at most {CALLS_MAX}")));
     }
     let mut state = SimulatedState::new(context.state);
-    let mut parent = Parent::of(context, simulation.parent).map_err(CallError::State)?;
+    let mut parent = Parent::of(context, base_height).map_err(CallError::State)?;
     let mut budget = Budget {
         work: context.block.limits.call_work_max(),
         code_bytes: 0,
@@ -160,7 +118,7 @@ pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Ve
     };
     let empty = BlockPlan::default();
     let mut blocks = Vec::new();
-    for plan in with_gaps(simulation, &empty)? {
+    for plan in with_gaps(base_height, simulation, &empty)? {
         let block = parent.child(context.block, plan)?;
         state
             .pretend(&plan.state, context.rules.evm_hash())
@@ -192,18 +150,21 @@ pub fn simulate(context: &CallContext<'_>, simulation: &Simulation) -> Result<Ve
 }
 
 /// Returns one plan for each consecutive block number, using `empty` for numbers that the request skips.
-fn with_gaps<'a>(simulation: &'a Simulation, empty: &'a BlockPlan) -> Result<Vec<&'a BlockPlan>, SimulationError> {
+fn with_gaps<'a>(
+    base_height: u64,
+    simulation: &'a Simulation,
+    empty: &'a BlockPlan,
+) -> Result<Vec<&'a BlockPlan>, SimulationError> {
     let mut plans = Vec::new();
-    let mut previous = simulation.parent;
+    let mut previous = base_height;
     for plan in &simulation.blocks {
         let found = plan.block.number.unwrap_or(previous + 1);
         if found <= previous {
             return Err(SimulationError::NumberOrder { found, previous });
         }
-        if found - simulation.parent > BLOCKS_MAX {
+        if found - base_height > BLOCKS_MAX {
             return Err(SimulationError::Limit(format!(
-                "block {found} is more than {BLOCKS_MAX} blocks after block {}",
-                simulation.parent
+                "block {found} is more than {BLOCKS_MAX} blocks after block {base_height}"
             )));
         }
         plans.extend((previous + 1..found).map(|_| empty));

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::call::{StateOverrides, StorageOverride};
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, ChangeSet, HashFn, StateError, StateReader, U256};
 
-use crate::call::{StateOverrides, StorageOverride};
 use crate::evm_hash::code_hash;
 
 const NEW_ACCOUNT: Account = Account {

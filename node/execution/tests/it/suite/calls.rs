@@ -4,10 +4,10 @@ use alloy_eips::eip2930::{AccessList, AccessListItem};
 use alloy_primitives::hex;
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    AccountOverride, BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, GasEstimate, InvalidReason,
-    StateOverrides, StorageOverride, call, create_access_list, decode_revert_reason, estimate_gas, intrinsic_gas,
-    status,
+    CallContext, CallError, CallOutcome, GasEstimate, InvalidReason, call, create_access_list, decode_revert_reason,
+    estimate_gas, intrinsic_gas, status,
 };
+use althing_types::call::{AccountOverride, BlockOverrides, CallRequest, StateOverrides, StorageOverride};
 use althing_types::{Address, B256, Bytes, U256};
 
 use super::support::*;

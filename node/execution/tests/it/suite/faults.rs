@@ -3,9 +3,8 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use althing_execution::memory::MemoryState;
-use althing_execution::{
-    BlockOverrides, CallContext, CallError, CallRequest, ExecutionError, StateOverrides, call, execute_block,
-};
+use althing_execution::{CallContext, CallError, ExecutionError, call, execute_block};
+use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
 
 use super::support::*;

@@ -5,10 +5,10 @@ use alloy_sol_types::SolValue;
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    BlockContext, BlockOverrides, CallContext, CallOutcome, CallRequest, Rules, call, decode_revert_reason,
-    execute_block, genesis_changes, status,
+    BlockContext, CallContext, CallOutcome, Rules, call, decode_revert_reason, execute_block, genesis_changes, status,
 };
 use althing_privacy::{group, ring};
+use althing_types::call::{BlockOverrides, CallRequest};
 use althing_types::genesis::{Committee, EvmOptions, Seat};
 use althing_types::{Address, B256, Bytes, Genesis, StateReader};
 

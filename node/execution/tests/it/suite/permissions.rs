@@ -6,12 +6,13 @@ use alloy_primitives::hex;
 use alloy_sol_types::{Revert, SolCall, SolError, SolValue};
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    CHAIN_GOVERNANCE, CallOutcome, CallRequest, GOVERNANCE, GasEstimate, PERMISSION, SendPermission, Workers,
-    alive_call, call, decode_revert_reason, estimate_gas, execute_block, execute_block_on, genesis_changes, status,
+    CHAIN_GOVERNANCE, CallOutcome, GOVERNANCE, GasEstimate, PERMISSION, SendPermission, Workers, alive_call, call,
+    decode_revert_reason, estimate_gas, execute_block, execute_block_on, genesis_changes, status,
 };
 use althing_governance::abi::Lists::{addAccountsCall, isPermittedCall, listAccountsCall, removeAccountsCall};
 use althing_governance::fisco_abi::{Accounts, Committee, TABLE_FACTORY, TableFactory};
 use althing_governance::{Ballot, ChangeRequest, Subject, abi};
+use althing_types::call::CallRequest;
 use althing_types::genesis::Seat;
 use althing_types::permissions::Grantees;
 use althing_types::permissions::Permission::{self, Deploy, Send};

@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use alloy_primitives::hex;
 use alloy_sol_types::{SolCall, sol};
 use althing_execution::{
-    BlockOverrides, CHAIN_GOVERNANCE, CallContext, CallOutcome, CallRequest, GasEstimate, LIFE_CYCLE, PERMISSION,
-    StateOverrides, call, create_access_list, decode_revert_reason, estimate_gas, execute_block, status,
+    CHAIN_GOVERNANCE, CallContext, CallOutcome, GasEstimate, LIFE_CYCLE, PERMISSION, call, create_access_list,
+    decode_revert_reason, estimate_gas, execute_block, status,
 };
+use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
 
 use super::lifecycle::{freeze, unfreeze};

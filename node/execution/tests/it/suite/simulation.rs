@@ -2,11 +2,10 @@
 
 use alloy_primitives::hex;
 use althing_execution::memory::MemoryState;
-use althing_execution::simulate::{
-    BlockPlan, CallRefusal, PlannedCall, SimulatedBlock, Simulation, SimulationError, simulate,
-};
-use althing_execution::{
-    AccountOverride, BlockOverrides, CallContext, CallOutcome, CallRequest, InvalidReason, StorageOverride,
+use althing_execution::simulate::{CallRefusal, SimulatedBlock, SimulationError, simulate};
+use althing_execution::{CallContext, CallOutcome, InvalidReason};
+use althing_types::call::{
+    AccountOverride, BlockOverrides, BlockPlan, CallRequest, PlannedCall, Simulation, StorageOverride,
 };
 use althing_types::{Address, B256, Log, U256};
 
@@ -32,13 +31,7 @@ fn run(mut state: MemoryState, simulation: Simulation) -> Result<Vec<SimulatedBl
         gas_cap: GAS,
         cancel: &NEVER,
     };
-    simulate(
-        &context,
-        &Simulation {
-            parent: 7,
-            ..simulation
-        },
-    )
+    simulate(&context, 7, &simulation)
 }
 
 fn of(blocks: Vec<BlockPlan>) -> Simulation {

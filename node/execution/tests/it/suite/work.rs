@@ -4,9 +4,10 @@ use alloy_consensus::{SignableTransaction, TxEip1559};
 use alloy_eips::eip2930::AccessListItem;
 use alloy_primitives::hex;
 use althing_execution::{
-    BlockOverrides, CallContext, CallOutcome, CallRequest, ExecutedBlock, ExecutionError, GasEstimate, InvalidReason,
-    Limit, StateOverrides, call, check_stateless, decode_revert_reason, estimate_gas, execute_block, status,
+    CallContext, CallOutcome, ExecutedBlock, ExecutionError, GasEstimate, InvalidReason, Limit, call, check_stateless,
+    decode_revert_reason, estimate_gas, execute_block, status,
 };
+use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::genesis::StateKind;
 use althing_types::{Address, Receipt};
 

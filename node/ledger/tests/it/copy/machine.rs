@@ -12,11 +12,10 @@ use althing_ledger::store::{
     Claimed, Maintenance, Meter, Monitor, OpenedCopy, Opening, Votes, inherit_claim, refuse_copy,
 };
 use althing_ledger::vote_log::Record;
-use althing_ledger::{
-    Engines, Ledger, LogFilter, LogQuery, OpenError, OpenOptions, ProvenSealers, Staging, TransactionQuery, VoteLog,
-};
+use althing_ledger::{Engines, Ledger, OpenError, OpenOptions, ProvenSealers, Staging, VoteLog};
 use althing_types::config::StoreConfig;
 use althing_types::genesis::StateKind;
+use althing_types::query::{LogFilter, LogQuery, TransactionQuery};
 use althing_types::store::StoreState;
 use althing_types::{B256, Bytes, ChangeSet, Genesis, Log, NodeId, SealerSet, StateReader, U256};
 use parking_lot::Mutex;

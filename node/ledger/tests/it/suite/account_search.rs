@@ -5,8 +5,9 @@ use std::sync::Arc;
 use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, address};
-use althing_ledger::{Ledger, Position, TransactionPage, TransactionQuery};
+use althing_ledger::Ledger;
 use althing_types::genesis::StateKind;
+use althing_types::query::{Position, TransactionPage, TransactionQuery};
 use althing_types::transaction::Transaction;
 use althing_types::{Address, Receipt};
 

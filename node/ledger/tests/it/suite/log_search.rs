@@ -1,8 +1,9 @@
 //! `eth_getLogs` semantics.
 
 use althing_ledger::storage::{Batch, Column, Engine};
-use althing_ledger::{Ledger, LedgerError, LogFilter, LogQuery, PageEnd, RocksDb};
+use althing_ledger::{Ledger, LedgerError, RocksDb};
 use althing_types::genesis::StateKind;
+use althing_types::query::{LogFilter, LogQuery, PageEnd};
 use althing_types::{Address, B256, Log};
 
 use super::support::{Content, HAS_STORE, commit, open, pay, receipt, transaction};
@@ -52,10 +53,13 @@ type Place = (u64, u32, u64);
 
 fn page(ledger: &Ledger, query: &LogQuery) -> (Vec<Place>, PageEnd) {
     let page = ledger.logs(query, || false).unwrap();
-    let places = page
-        .entries
-        .iter()
-        .map(|it| (it.height, it.transaction_index, it.log_index));
+    let places = page.entries.iter().map(|it| {
+        (
+            it.location.height,
+            u32::try_from(it.location.index).unwrap(),
+            it.log_index,
+        )
+    });
     (places.collect(), page.end)
 }
 
@@ -143,9 +147,9 @@ fn the_range_includes_both_ends_and_entries_name_their_place() {
     );
     let entry = ledger.logs(&query(&[3], &[]), || false).unwrap().entries.remove(0);
     let block = ledger.block(3).unwrap().unwrap();
-    assert_eq!(entry.block_hash, block.hash);
-    assert_eq!(entry.timestamp, block.block.header.timestamp);
-    assert_eq!(entry.transaction_hash, block.block.transactions[1].hash());
+    assert_eq!(entry.location.block_hash, block.hash);
+    assert_eq!(entry.location.timestamp, block.block.header.timestamp);
+    assert_eq!(entry.transaction, block.block.transactions[1].hash());
     assert_eq!(entry.log, log(3, &[10, 20, 30]));
 }
 

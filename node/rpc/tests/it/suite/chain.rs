@@ -8,8 +8,13 @@ use alloy_consensus::EMPTY_OMMER_ROOT_HASH;
 use alloy_primitives::{Address, B256, Bloom, Bytes, U256, address, b256};
 use alloy_sol_types::{Revert, SolError};
 use althing_rpc::backend::*;
+use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::genesis::{ConsensusKind, StateKind};
 use althing_types::permissions::Grantees;
+use althing_types::query::{
+    AccountProof, LogEntry, LogFilter, LogPage, LogQuery, SlotProof, TransactionLocation, TransactionPage,
+    TransactionQuery,
+};
 use althing_types::{
     Account, Block, CommitCertificate, GroupId, HashFn, Header, NodeId, ProofRoots, ProofTree, Receipt,
     RecoveredTransaction, Section, Transaction,
@@ -296,11 +301,11 @@ impl GroupBackend for MemoryGroup {
         Ok(self.read(|chain| place(chain, hash).map(|(height, index)| mined(&chain.blocks[height], index))))
     }
 
-    fn transactions(&self, search: &TransactionSearch, _: &Cancel) -> Result<TransactionPage, BackendError> {
+    fn transactions(&self, search: &TransactionQuery, _: &Cancel) -> Result<TransactionPage, BackendError> {
         Ok(super::scan::transactions(self, search))
     }
 
-    fn logs(&self, search: &LogSearch<'_>, _: &Cancel) -> Result<LogPage, BackendError> {
+    fn logs(&self, search: &LogQuery, _: &Cancel) -> Result<LogPage, BackendError> {
         Ok(super::scan::scan(self, search))
     }
 
@@ -369,13 +374,18 @@ impl GroupBackend for MemoryGroup {
         let slot = |slot: &U256| SlotProof {
             slot: *slot,
             value: U256::from(3),
-            nodes: vec![vec![0xc1, 1].into()],
+            proof: vec![vec![0xc1, 1].into()],
         };
         Ok(AccountProof {
-            account,
-            storage_root: B256::repeat_byte(4),
-            nodes: vec![vec![0xc1, 0].into()],
-            slots: slots.iter().map(slot).collect(),
+            address: *address,
+            account: alloy_consensus::TrieAccount {
+                nonce: account.nonce,
+                balance: account.balance,
+                storage_root: B256::repeat_byte(4),
+                code_hash: account.code_hash,
+            },
+            account_proof: vec![vec![0xc1, 0].into()],
+            storage_proof: slots.iter().map(slot).collect(),
         })
     }
 
@@ -419,10 +429,7 @@ impl GroupBackend for MemoryGroup {
             }
             Some(LARGE) => returned(vec![0; 100_000].into()),
             // The balance override of the caller, then the block override of the number, then what was sent.
-            _ => match (
-                context.state.get(&request.from.unwrap_or_default()),
-                context.block.number,
-            ) {
+            _ => match (context.state.get(&request.from), context.block.number) {
                 (Some(account), _) => returned(B256::from(account.balance.unwrap_or_default()).into()),
                 (None, Some(number)) => returned(B256::from(U256::from(number)).into()),
                 (None, None) => returned(request.input.clone()),
@@ -438,14 +445,21 @@ impl GroupBackend for MemoryGroup {
     }
 
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError> {
-        let failure = match self.call(request, context)? {
-            CallOutcome::Failed(failure) => Some(failure),
+        let error = match self.call(request, context)? {
+            CallOutcome::Failed(CallFailure::Reverted { reason, .. }) => {
+                Some(format!("execution reverted: {}", reason.unwrap_or_default()))
+            }
+            CallOutcome::Failed(CallFailure::Halted { reason, .. } | CallFailure::Refused(reason)) => Some(reason),
             CallOutcome::Returned { .. } => None,
         };
+        let item = alloy_eips::eip2930::AccessListItem {
+            address: TOKEN,
+            storage_keys: vec![B256::repeat_byte(1)],
+        };
         Ok(AccessListOutcome {
-            list: vec![(TOKEN, vec![B256::repeat_byte(1)])],
+            access_list: vec![item].into(),
             gas_used: 31_000,
-            failure,
+            error,
         })
     }
 

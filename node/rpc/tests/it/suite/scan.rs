@@ -1,18 +1,19 @@
 //! The searches for events and transactions of the chain in memory. Each block costs one read.
 
 use alloy_primitives::{B256, Log};
-use althing_rpc::backend::{
-    GroupBackend, ListedTransaction, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, PageEnd, TransactionLocation,
-    TransactionPage, TransactionSearch,
+use althing_rpc::backend::{GroupBackend, LogCursor};
+use althing_types::query::{
+    ListedTransaction, LogEntry, LogFilter, LogPage, LogQuery, PageEnd, TransactionLocation, TransactionPage,
+    TransactionQuery,
 };
 
-pub(crate) fn scan(group: &dyn GroupBackend, search: &LogSearch<'_>) -> LogPage {
+pub(crate) fn scan(group: &dyn GroupBackend, search: &LogQuery) -> LogPage {
     let mut entries = Vec::new();
     for height in search.from..=search.to {
-        let found = block_logs(group, height, search.filter);
+        let found = block_logs(group, height, &search.filter);
         let end = if height - search.from > search.work {
             PageEnd::Work(height)
-        } else if entries.len() + found.len() > search.results {
+        } else if entries.len() + found.len() > search.limit {
             PageEnd::Full(height)
         } else {
             entries.extend(found);
@@ -69,7 +70,7 @@ fn passes(filter: &LogFilter, log: &Log) -> bool {
 }
 
 /// Reads every block, as a node without the index of accounts does.
-pub(crate) fn transactions(group: &dyn GroupBackend, search: &TransactionSearch) -> TransactionPage {
+pub(crate) fn transactions(group: &dyn GroupBackend, search: &TransactionQuery) -> TransactionPage {
     let mut entries = Vec::new();
     for height in 0..=group.head().height {
         let view = group.block(height).unwrap().unwrap();

@@ -1,8 +1,8 @@
 //! Input that is meant to harm: it fails at its sender's cost.
 
 use alloy_primitives::keccak256;
-use althing_execution::{AccountOverride, StorageOverride};
 use althing_types::ChangeSet;
+use althing_types::call::{AccountOverride, StorageOverride};
 use proptest::prelude::*;
 
 use super::*;

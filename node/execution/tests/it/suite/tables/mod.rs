@@ -12,12 +12,11 @@ mod state;
 
 use alloy_primitives::{I256, hex};
 use alloy_sol_types::{SolCall, SolValue};
-use althing_execution::{
-    CallContext, CallError, CallOutcome, CallRequest, StateOverrides, decode_revert_reason, status,
-};
+use althing_execution::{CallContext, CallError, CallOutcome, decode_revert_reason, status};
 use althing_governance::fisco_abi::{
     CNS, CRUD, Cns, Condition, Crud, Entries, Entry, KV_TABLE_FACTORY, KvTable, TABLE_FACTORY, Table, TableFactory,
 };
+use althing_types::call::{CallRequest, StateOverrides};
 use althing_types::{Address, Bytes, U256};
 
 use super::compilers::encode_call;
