@@ -40,11 +40,13 @@ pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<RecoveredTr
 pub fn bundle_message(data: &[u8]) {
     struct Credulous;
     impl bundles::Certifier for Credulous {
+        type Error = std::convert::Infallible;
+
         fn suite(&self) -> &dyn Suite {
             &StandardSuite
         }
 
-        fn agency_key(&self, _: &str) -> Result<NodeId, String> {
+        fn agency_key(&self, _: &str) -> Result<NodeId, Self::Error> {
             Ok(NodeId::new([1; 64]))
         }
     }

@@ -10,17 +10,43 @@ use crate::lists::{Blacklist, Serial};
 use crate::trust::TrustSet;
 use crate::verify::{MAX_CERTIFICATE_BYTES, common_name, parse};
 
+/// The reason why a certificate is not accepted as an agency's. Most variants carry its common name.
+#[derive(Debug, thiserror::Error)]
+pub enum AgencyRefusal {
+    #[error("it has more than {MAX_CERTIFICATE_BYTES} bytes")]
+    TooLong,
+    #[error("it is no certificate in PEM")]
+    NotPem,
+    #[error("{0:?} is not under a trusted chain certificate")]
+    Untrusted(String),
+    #[error("{0:?} is no authority")]
+    NotAuthority(String),
+    #[error("{0:?} is outside its validity period")]
+    OutsideValidity(String),
+    #[error("{0:?} is on the blacklist")]
+    Blacklisted(String),
+    #[error("{0:?} has a key of another kind")]
+    KeyKind(String),
+    #[error("{0}")]
+    Malformed(String),
+}
+
 /// Verifies an agency's CA certificate at Unix time `now`, and returns its public key or the reason for refusing it.
 ///
 /// A trusted root must have signed the certificate directly. An agency therefore cannot create further valid ones; only
 /// the holder of the root key can.
-pub(crate) fn verify_agency(pem: &str, trust: &TrustSet, blacklist: &Blacklist, now: u64) -> Result<NodeId, String> {
+pub(crate) fn verify_agency(
+    pem: &str,
+    trust: &TrustSet,
+    blacklist: &Blacklist,
+    now: u64,
+) -> Result<NodeId, AgencyRefusal> {
     if pem.len() > MAX_CERTIFICATE_BYTES {
-        return Err(format!("it has more than {MAX_CERTIFICATE_BYTES} bytes"));
+        return Err(AgencyRefusal::TooLong);
     }
-    let der = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|_| "it is no certificate in PEM")?;
-    let certificate = parse(&der).map_err(|refusal| refusal.detail)?;
-    let name = common_name(certificate.subject()).map_err(|refusal| refusal.detail)?;
+    let der = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|_| AgencyRefusal::NotPem)?;
+    let certificate = parse(&der).map_err(|refusal| AgencyRefusal::Malformed(refusal.detail))?;
+    let name = common_name(certificate.subject()).map_err(|refusal| AgencyRefusal::Malformed(refusal.detail))?;
     let now = i64::try_from(now).unwrap_or(i64::MAX);
     let validity = certificate.validity();
     let mut roots = trust
@@ -28,18 +54,18 @@ pub(crate) fn verify_agency(pem: &str, trust: &TrustSet, blacklist: &Blacklist, 
         .iter()
         .filter(|it| (it.not_before..=it.not_after).contains(&now));
     let fault = if !roots.any(|root| verify_signed(&der, &root.key).is_ok()) {
-        "is not under a trusted chain certificate"
+        AgencyRefusal::Untrusted(name)
     } else if !certificate.is_ca() {
-        "is no authority"
+        AgencyRefusal::NotAuthority(name)
     } else if !(validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&now) {
-        "is outside its validity period"
+        AgencyRefusal::OutsideValidity(name)
     } else if blacklist.agencies.contains(&name) || blacklist.serials.contains(&Serial::new(certificate.raw_serial())) {
-        "is on the blacklist"
+        AgencyRefusal::Blacklisted(name)
     } else {
         match CertifiedKey::read(certificate.public_key().raw) {
             Some(key) if key.curve == trust.edition.curve => return Ok(NodeId::new(key.point)),
-            _ => "has a key of another kind",
+            _ => AgencyRefusal::KeyKind(name),
         }
     };
-    Err(format!("{name:?} {fault}"))
+    Err(fault)
 }

@@ -15,6 +15,7 @@ use tokio::net::TcpListener;
 use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
 
+use crate::agency::AgencyRefusal;
 use crate::api::{
     BroadcastOutcome, Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, NetworkEvent, PeerIdentity, PeerInfo, SendOutcome,
     ServedGroup,
@@ -228,7 +229,7 @@ impl NetworkHandle {
     ///
     /// Returns the reason if the certificate is not a valid CA certificate directly below a trusted root, or is
     /// blacklisted.
-    pub fn verify_agency(&self, pem: &str) -> Result<NodeId, String> {
+    pub fn verify_agency(&self, pem: &str) -> Result<NodeId, AgencyRefusal> {
         let credentials = self.context.credentials.load();
         crate::agency::verify_agency(pem, &credentials.trust, &credentials.lists.blacklist, unix_ms() / 1_000)
     }

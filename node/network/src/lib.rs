@@ -69,6 +69,7 @@ mod queue;
 mod routes;
 mod table;
 
+pub use agency::AgencyRefusal;
 pub use api::{
     BroadcastOutcome, Inbound, Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, NetworkEvent, PeerIdentity, PeerInfo, SendOutcome,
     ServedGroup,

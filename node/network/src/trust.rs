@@ -10,6 +10,19 @@ use crate::edition::TlsEdition;
 use crate::settings::{PemText, SettingsError};
 use crate::verify::{common_name, parse};
 
+/// The reason why a certificate cannot be a chain certificate.
+#[derive(Debug, thiserror::Error)]
+enum RootError {
+    #[error("basicConstraints without CA:TRUE")]
+    NotAuthority,
+    #[error("its key is on the curve {curve}, that of another edition; this one has {wanted}")]
+    OtherCurve { curve: Curve, wanted: Curve },
+    #[error("{0}")]
+    Malformed(String),
+    #[error("{0}")]
+    Anchor(webpki::Error),
+}
+
 /// A parsed root (chain) certificate that this node trusts.
 #[derive(Debug, Clone)]
 pub(crate) struct Root {
@@ -22,25 +35,23 @@ pub(crate) struct Root {
 }
 
 impl Root {
-    fn read(der: &CertificateDer<'static>, edition: &TlsEdition) -> Result<Self, String> {
-        let certificate = parse(der).map_err(|refusal| refusal.detail)?;
+    fn read(der: &CertificateDer<'static>, edition: &TlsEdition) -> Result<Self, RootError> {
+        let certificate = parse(der).map_err(|refusal| RootError::Malformed(refusal.detail))?;
         if !certificate.is_ca() {
-            return Err("basicConstraints without CA:TRUE".to_owned());
+            return Err(RootError::NotAuthority);
         }
         let curve = Curve::named_in(certificate.public_key().raw);
         if let Some(curve) = curve.filter(|curve| *curve != edition.curve) {
             let wanted = edition.curve;
-            return Err(format!(
-                "its key is on the curve {curve}, that of another edition; this one has {wanted}"
-            ));
+            return Err(RootError::OtherCurve { curve, wanted });
         }
         let anchor = webpki::anchor_from_trusted_cert(der)
-            .map_err(|error| error.to_string())?
+            .map_err(RootError::Anchor)?
             .to_owned();
         Ok(Self {
             anchor,
             key: certificate.public_key().raw.to_vec(),
-            name: common_name(certificate.subject()).map_err(|refusal| refusal.detail)?,
+            name: common_name(certificate.subject()).map_err(|refusal| RootError::Malformed(refusal.detail))?,
             not_before: certificate.validity().not_before.timestamp(),
             not_after: certificate.validity().not_after.timestamp(),
         })
@@ -73,7 +84,7 @@ impl TrustSet {
                 let root = Root::read(&der, edition).map_err(|found| SettingsError::Root {
                     file: file.file().to_owned(),
                     number: index + 1,
-                    found,
+                    found: found.to_string(),
                 })?;
                 roots.push(root);
                 ders.push(der);

@@ -23,6 +23,20 @@ use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 use crate::halt_reason::HaltReason;
 use crate::own_account::OwnAccount;
 
+/// The reason why the installed recovery document does not apply to a group.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DocumentError {
+    #[error("it is for group {found}, this is group {group}")]
+    OtherGroup {
+        found: types::GroupId,
+        group: types::GroupId,
+    },
+    #[error("{0}")]
+    Unusable(String),
+    #[error(transparent)]
+    Refused(#[from] RecoveryRefusal),
+}
+
 /// The result of reading `group.N.recovery`, the file with the document that restarts a group after a permanent loss of
 /// quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,24 +52,29 @@ pub enum RecoveryFile {
 impl RecoveryFile {
     /// Returns the installed recovery document, if any. Fails with an explanation if the file is unusable or is for a
     /// different group or genesis than `ledger`.
-    pub(crate) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
+    pub(crate) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, DocumentError> {
         self.document_for(ledger.genesis().group_id, ledger.genesis_hash())
     }
 
     /// Returns the installed recovery document, if any. Fails with an explanation if the file is unusable or does not
     /// match the given group and genesis hash.
-    pub(crate) fn document_for(&self, group: types::GroupId, genesis: B256) -> Result<Option<&Arc<Recovery>>, String> {
+    pub(crate) fn document_for(
+        &self,
+        group: types::GroupId,
+        genesis: B256,
+    ) -> Result<Option<&Arc<Recovery>>, DocumentError> {
         match self {
             Self::None => Ok(None),
-            Self::Unusable(why) => Err(why.clone()),
-            Self::Document(found) if found.group != group => {
-                Err(format!("it is for group {}, this is group {group}", found.group))
-            }
+            Self::Unusable(why) => Err(DocumentError::Unusable(why.clone())),
+            Self::Document(found) if found.group != group => Err(DocumentError::OtherGroup {
+                found: found.group,
+                group,
+            }),
             Self::Document(found) if found.genesis != genesis => Err(RecoveryRefusal::Genesis {
                 found: found.genesis,
                 accepted: genesis,
             }
-            .to_string()),
+            .into()),
             Self::Document(found) => Ok(Some(found)),
         }
     }
@@ -162,7 +181,7 @@ pub(crate) fn evaluate(
     let found = match installed.document(ledger) {
         Ok(Some(recovery)) => AdoptedRecovery::new(Arc::clone(recovery), suite),
         Ok(None) => return Ok(RecoveryStatus::Absent),
-        Err(why) => return Ok(RecoveryStatus::Refused(why)),
+        Err(why) => return Ok(RecoveryStatus::Refused(why.to_string())),
     };
     Ok(match facts(installed, adopted, ledger)?.adoption() {
         Adoption::Absent => RecoveryStatus::Absent,

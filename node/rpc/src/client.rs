@@ -26,12 +26,26 @@ use crate::error::RpcError;
 use crate::limits::flow_control::FlowControl;
 use crate::token::AdminToken;
 
+/// The reason why a TLS client is not admitted.
+#[derive(Debug, thiserror::Error)]
+pub enum ClientRefusal {
+    #[error("the TLS handshake took too long")]
+    HandshakeTimeout,
+    #[error("TLS: {0}")]
+    Handshake(std::io::Error),
+    #[error("no client certificates are asked for")]
+    UnexpectedCertificate,
+    /// The listener's policy refuses the client's certificate.
+    #[error(transparent)]
+    Certificate(Box<dyn std::error::Error + Send + Sync>),
+}
+
 /// TLS of a listener. It is asked at every handshake, so that certificates and lists change while connections live.
 pub trait ListenerTls: Send + Sync + Debug {
     /// The configuration for the next handshake.
     fn server_config(&self) -> Arc<ServerConfig>;
     /// Identifies the client from its certificates (leaf first) under the current settings, or returns the reason for refusing it.
-    fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, String>;
+    fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, ClientRefusal>;
 }
 
 /// A client with a verified certificate.
@@ -212,7 +226,7 @@ impl LiveClients {
         let refused = live.values().filter_map(|live| {
             let why = tls.client(&live.chain).err()?;
             live.flow.abort();
-            Some(why)
+            Some(why.to_string())
         });
         refused.collect()
     }

@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 use tower::{Service, ServiceExt};
 use tower_http::cors::CorsLayer;
 
-use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
+use crate::client::{Access, ClientRefusal, ClientRegistration, ListenerTls, LiveClients};
 use crate::error::RpcError;
 use crate::http::body;
 use crate::http::error::{refusal, refuse_connection};
@@ -161,7 +161,7 @@ impl Connection {
         tls: &dyn ListenerTls,
         clients: &Arc<LiveClients>,
         shown: Option<&[CertificateDer<'static>]>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ClientRefusal> {
         let chain = shown.unwrap_or_default();
         if chain.is_empty() {
             self.access = Access::Anonymous;

@@ -46,7 +46,7 @@ mod types;
 mod work;
 
 pub use channel::ChannelConfig;
-pub use client::{Client, ListenerTls};
+pub use client::{Client, ClientRefusal, ListenerTls};
 pub use http::origins::Origins;
 pub use http::server::{ServeConfig, ServeError, ServerHandle, serve};
 pub use limits::Limits;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use althing_rpc::backend::NodeBackend;
 use althing_types::GroupId;
+use anyhow::anyhow;
 use axum::Router;
 use axum::extract::{Query, State};
 use axum::http::uri::Authority;
@@ -140,7 +141,7 @@ async fn ready(State(admin): State<Admin>, Query(query): Query<ReadyQuery>) -> R
         Some("any") => groups.serves(),
         Some(text) => match text.parse::<u32>().ok().and_then(|id| GroupId::try_from(id).ok()) {
             Some(id) => groups.readiness_of(id),
-            None => Err(format!("group={text:?}: accepted are any and 1 to 32767")),
+            None => Err(anyhow!("group={text:?}: accepted are any and 1 to 32767")),
         },
     };
     match verdict {

@@ -9,6 +9,7 @@ use althing_network::{NetworkHandle, ServedGroup};
 use althing_replica::{HaltReason, OpenReplica, Replica};
 use althing_types::events::GroupEvent;
 use althing_types::{B256, GroupId};
+use anyhow::anyhow;
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use tracing::info;
@@ -160,7 +161,7 @@ impl Group {
 
     /// Whether clients are served: the group runs, is in sync and reaches a quorum (spec/ledger.md 8). A sealer without a vote log must
     /// also know whether the group is new.
-    pub fn serves(&self) -> Result<(), String> {
+    pub fn serves(&self) -> anyhow::Result<()> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),
             None => self.join_progress().or_else(|| {
@@ -172,7 +173,7 @@ impl Group {
                 })
             }),
         };
-        reason.map_or(Ok(()), |reason| Err(format!("group {} {reason}", self.id)))
+        reason.map_or(Ok(()), |reason| Err(anyhow!("group {} {reason}", self.id)))
     }
 
     /// Notifies subscribers that no more blocks follow, so that they release the ledger.

@@ -8,6 +8,7 @@ use althing_replica::txpool::STANDSTILL_MS;
 use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_types::NodeId;
 use althing_types::status::{GroupRole, GroupStatus};
+use anyhow::{anyhow, bail};
 
 use super::Group;
 
@@ -40,15 +41,15 @@ impl Group {
     }
 
     /// Requires that this node gets the group's blocks. The error says whether it is joining or was removed.
-    pub fn membership(&self) -> Result<(), String> {
+    pub fn membership(&self) -> anyhow::Result<()> {
         if self.is_member() {
             return Ok(());
         }
         let id = self.id();
         let height = self.ledger().head().height;
         Err(match self.role() {
-            GroupRole::Removed => format!("this node was removed from group {id}; its ledger ends at block {height}"),
-            _ => format!("this node is joining group {id}: at block {height} it is neither sealer nor observer yet"),
+            GroupRole::Removed => anyhow!("this node was removed from group {id}; its ledger ends at block {height}"),
+            _ => anyhow!("this node is joining group {id}: at block {height} it is neither sealer nor observer yet"),
         })
     }
 
@@ -64,25 +65,22 @@ impl Group {
 
     /// Requires that the group has not forked, that the node serves its clients and does not abstain as a sealer, and that a quorum votes
     /// and makes blocks. The error is the reason.
-    pub fn readiness(&self) -> Result<(), String> {
+    pub fn readiness(&self) -> anyhow::Result<()> {
         if let Some(height) = self.forked_at() {
-            return Err(format!(
+            bail!(
                 "group {} has forked: two blocks are certified at height {height} (docs/operations/fork.md)",
                 self.id()
-            ));
+            );
         }
         self.serves()?;
         if !self.store_answers() {
-            return Err(format!(
-                "group {} waits for its database, which does not answer",
-                self.id()
-            ));
+            bail!("group {} waits for its database, which does not answer", self.id());
         }
         let consensus = self.consensus();
         let why =
             abstention(&consensus).or_else(|| too_many_abstain(&consensus, &self.sync(), self.clock().monotonic_ms()));
         let why = why.or_else(|| standstill(self.standstill_ms(), consensus.height));
-        why.map_or(Ok(()), |why| Err(format!("group {}: {why}", self.id())))
+        why.map_or(Ok(()), |why| Err(anyhow!("group {}: {why}", self.id())))
     }
 
     pub fn status(&self) -> GroupStatus {
@@ -117,7 +115,7 @@ impl Group {
             not_ready: self
                 .serves()
                 .err()
-                .map(|why| why + &dial_errors(&consensus, &self.network.unreached()))
+                .map(|why| why.to_string() + &dial_errors(&consensus, &self.network.unreached()))
                 .or(abstains),
             halted,
             forked_at: self.forked_at(),

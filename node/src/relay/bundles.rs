@@ -34,11 +34,13 @@ pub struct Bundles {
 }
 
 impl Certifier for Bundles {
+    type Error = althing_network::AgencyRefusal;
+
     fn suite(&self) -> &dyn Suite {
         self.suite.as_ref()
     }
 
-    fn agency_key(&self, certificate: &str) -> Result<NodeId, String> {
+    fn agency_key(&self, certificate: &str) -> Result<NodeId, Self::Error> {
         self.network.verify_agency(certificate)
     }
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 use althing_network::{NetworkEvent, NetworkHandle, ServedGroup};
 use althing_replica::HaltReason;
 use althing_types::{GroupId, HaltCause};
+use anyhow::{anyhow, bail};
 use parking_lot::RwLock;
 use tokio::sync::Notify;
 use tokio::sync::broadcast::error::RecvError;
@@ -162,7 +163,7 @@ impl Groups {
     }
 
     /// Whether every group of the node is ready, and the node is a member of one if it runs any; else why not.
-    pub fn readiness(&self) -> Result<(), String> {
+    pub fn readiness(&self) -> anyhow::Result<()> {
         self.readiness_among(|_| true)?;
         let running = self.running();
         let member = running.iter().find(|group| group.is_member());
@@ -172,12 +173,12 @@ impl Groups {
     }
 
     /// Checks the groups that `counts` selects and returns the first error. Membership is not required.
-    pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> Result<(), String> {
+    pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> anyhow::Result<()> {
         if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
-            return Err(why.message);
+            bail!(why.message);
         }
         if let Some((_, how_far)) = self.opening().into_iter().find(|(id, _)| counts(*id)) {
-            return Err(how_far);
+            bail!(how_far);
         }
         let running = self.running();
         running
@@ -187,7 +188,7 @@ impl Groups {
     }
 
     /// Succeeds if any group serves clients, even while abstaining, or if there are no groups. Otherwise returns the first group's error.
-    pub fn serves(&self) -> Result<(), String> {
+    pub fn serves(&self) -> anyhow::Result<()> {
         if self.running().iter().any(|group| group.serves().is_ok()) {
             Ok(())
         } else {
@@ -196,13 +197,13 @@ impl Groups {
     }
 
     /// Whether one group is ready.
-    pub fn readiness_of(&self, id: GroupId) -> Result<(), String> {
+    pub fn readiness_of(&self, id: GroupId) -> anyhow::Result<()> {
         match (self.get(id), self.failure(id)) {
             (Some(group), _) => group.membership().and_then(|()| group.readiness()),
-            (None, Some(why)) => Err(why),
+            (None, Some(why)) => Err(anyhow!(why)),
             (None, None) => Err(match self.inactive().get(&id) {
-                Some(requested) => describe_inactive(id, *requested),
-                None => format!("this node is not in group {id}"),
+                Some(requested) => anyhow!(describe_inactive(id, *requested)),
+                None => anyhow!("this node is not in group {id}"),
             }),
         }
     }

@@ -12,7 +12,7 @@ use althing_replica::env::Metrics as _;
 use althing_replica::{GroupSpec, OpenGroupError, OpenReplica, StoreSpec, engine_name};
 use althing_types::config::{LedgerSource, NodeConfig};
 use althing_types::{GroupId, HaltCause, NodeId};
-use anyhow::Context;
+use anyhow::{Context, bail};
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info};
 
@@ -111,14 +111,14 @@ impl Supervisor {
 
     /// Opens and starts one group, regardless of its requested state. The caller holds `change_lock`. A failure is returned to the caller
     /// and raises no alarm, unless it is that of a store, which opens later.
-    pub(crate) fn start_one(self: &Arc<Self>, id: GroupId) -> Result<(), String> {
+    pub(crate) fn start_one(self: &Arc<Self>, id: GroupId) -> anyhow::Result<()> {
         if self.groups.openings.is_opening(id) {
-            return Err(format!("group {id} is still busy with opening its ledger; try again"));
+            bail!("group {id} is still busy with opening its ledger; try again");
         }
-        let Some(group) = self.open(id).map_err(|why| one_line(&why))? else {
+        let Some(group) = self.open(id)? else {
             return Ok(());
         };
-        self.run(group).map_err(|why| one_line(&why))?;
+        self.run(group)?;
         self.metrics.group(id).halted(false);
         self.announce_groups();
         Ok(())

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use althing_network::{
     Blacklist, CertificateDer, PemText, Refusal, RefusalReason, TlsEdition, TrustSet, not_after, verify_client,
 };
-use althing_rpc::{Client, ListenerTls};
+use althing_rpc::{Client, ClientRefusal, ListenerTls};
 use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
 use arc_swap::ArcSwap;
 use rustls::client::danger::HandshakeSignatureValid;
@@ -225,12 +225,12 @@ impl ListenerTls for RpcListenerTls {
         Arc::clone(&self.current.load().config)
     }
 
-    fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, String> {
+    fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, ClientRefusal> {
         let current = self.current.load();
-        let policy = current.policy.as_ref().ok_or("no client certificates are asked for")?;
+        let policy = current.policy.as_ref().ok_or(ClientRefusal::UnexpectedCertificate)?;
         policy
             .client(chain, unix_seconds())
-            .map_err(|refusal| refusal.to_string())
+            .map_err(|refusal| ClientRefusal::Certificate(refusal.into()))
     }
 }
 

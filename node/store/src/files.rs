@@ -18,6 +18,22 @@ const SYSTEM_ROOTS: [&str; 3] = [
     "/etc/ssl/ca-bundle.pem",
 ];
 
+/// The reason why a connection URI is refused. No variant quotes the URI, because it contains a password.
+#[derive(Debug, thiserror::Error)]
+enum UriError {
+    #[error("is malformed; write postgresql://USER:PASSWORD@HOST:PORT/DATABASE, or the same with mongodb://")]
+    Malformed,
+    #[error(
+        "begins with mongodb+srv://, which is not supported; write mongodb://, \
+                     the hosts of the SRV record with commas between them, and the option tls=true"
+    )]
+    SrvScheme,
+    #[error("has @, / or ? in its user, password or options; write them as %40, %2F and %3F")]
+    UnescapedCharacter,
+    #[error("has a password among its options; write USER:PASSWORD@ before the host")]
+    PasswordOption,
+}
+
 /// The kind of database server that a connection URI names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scheme {
@@ -113,40 +129,37 @@ impl Uri {
 
     /// Parses a connection URI. This is stricter than the drivers, which can mistake part of a password with special
     /// characters for a host, and then print it.
-    fn parse(text: &str) -> Result<Self, &'static str> {
-        const FORM: &str =
-            "is malformed; write postgresql://USER:PASSWORD@HOST:PORT/DATABASE, or the same with mongodb://";
-        let (scheme, rest) = text.split_once("://").ok_or(FORM)?;
+    fn parse(text: &str) -> Result<Self, UriError> {
+        let (scheme, rest) = text.split_once("://").ok_or(UriError::Malformed)?;
         let (scheme, default_port) = match scheme {
             "postgresql" | "postgres" => (Scheme::Postgres, 5432),
             "mongodb" => (Scheme::Mongo, 27017),
             "mongodb+srv" => {
-                return Err("begins with mongodb+srv://, which is not supported; write mongodb://, \
-                     the hosts of the SRV record with commas between them, and the option tls=true");
+                return Err(UriError::SrvScheme);
             }
-            _ => return Err(FORM),
+            _ => return Err(UriError::Malformed),
         };
         let (credentials, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
         if credentials.contains(['@', '/', '?']) {
-            return Err("has @, / or ? in its user, password or options; write them as %40, %2F and %3F");
+            return Err(UriError::UnescapedCharacter);
         }
         let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
-        let (hosts, database) = place.split_once('/').ok_or(FORM)?;
+        let (hosts, database) = place.split_once('/').ok_or(UriError::Malformed)?;
         let hosts = hosts.split(',').map(|host| match host.rsplit_once(':') {
             Some((_, port)) if !host.ends_with(']') => port.parse::<u16>().ok().map(|_| host.to_owned()),
             _ => (!host.is_empty()).then(|| format!("{host}:{default_port}")),
         });
-        let address = hosts.collect::<Option<Vec<_>>>().ok_or(FORM)?.join(",");
+        let address = hosts.collect::<Option<Vec<_>>>().ok_or(UriError::Malformed)?.join(",");
         if database.is_empty() || text.contains(char::is_whitespace) {
-            return Err(FORM);
+            return Err(UriError::Malformed);
         }
         let options = query.split('&').filter(|option| !option.is_empty()).map(|option| {
             let (name, value) = option.split_once('=')?;
             Some((name.to_owned(), value.to_owned()))
         });
-        let options: Vec<_> = options.collect::<Option<_>>().ok_or(FORM)?;
+        let options: Vec<_> = options.collect::<Option<_>>().ok_or(UriError::Malformed)?;
         if options.iter().any(|(name, _)| name.to_lowercase().contains("password")) {
-            return Err("has a password among its options; write USER:PASSWORD@ before the host");
+            return Err(UriError::PasswordOption);
         }
         Ok(Self {
             scheme,
@@ -210,7 +223,7 @@ mod tests {
             ("host=db password=secret", "malformed"),
             ("mongodb+srv://u:secret@db/ledger", "tls=true"),
         ] {
-            let fault = Uri::parse(text).err().unwrap();
+            let fault = Uri::parse(text).err().unwrap().to_string();
             assert!(fault.contains(advice), "{text}: {fault}");
         }
     }

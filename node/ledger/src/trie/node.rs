@@ -10,6 +10,31 @@ use super::tree::Nodes;
 /// The RLP payload size of a full branch node in bytes: sixteen hashes with their headers, and the empty value.
 const BRANCH_BYTES: usize = 16 * 33 + 1;
 
+/// The reason why bytes are not a valid trie node.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum MalformedNode {
+    #[error("{0} bytes follow the node")]
+    TrailingBytes(usize),
+    #[error("a branch has a value")]
+    BranchValue,
+    #[error("a node has 2 or 17 items, found {0}")]
+    ItemCount(usize),
+    #[error("an extension leads nowhere")]
+    EmptyExtension,
+    #[error("a child has {0} bytes")]
+    ChildLength(usize),
+    #[error("an item is cut short")]
+    Truncated,
+    #[error("a path is empty")]
+    EmptyPath,
+    #[error("a path starts with {0:#x}")]
+    PathFlag(u8),
+    #[error("a path has {0} bytes")]
+    PathLength(usize),
+    #[error(transparent)]
+    Rlp(#[from] alloy_rlp::Error),
+}
+
 /// A trie node, whose descendants are loaded on demand.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Node {
@@ -28,19 +53,19 @@ pub(super) enum Node {
 
 impl Node {
     /// Reads an encoded node; its children stay unloaded.
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, MalformedNode> {
         let mut rest = bytes;
         let node = Self::decode_list(&mut rest)?;
         if rest.is_empty() {
             Ok(node)
         } else {
-            Err(format!("{} bytes follow the node", rest.len()))
+            Err(MalformedNode::TrailingBytes(rest.len()))
         }
     }
 
-    fn decode_list(bytes: &mut &[u8]) -> Result<Self, String> {
+    fn decode_list(bytes: &mut &[u8]) -> Result<Self, MalformedNode> {
         let mut items: Vec<&[u8]> = Vec::with_capacity(17);
-        let mut payload = Header::decode_bytes(bytes, true).map_err(|e| e.to_string())?;
+        let mut payload = Header::decode_bytes(bytes, true)?;
         while !payload.is_empty() && items.len() <= 17 {
             items.push(item(&mut payload)?);
         }
@@ -48,7 +73,7 @@ impl Node {
             [path, tail] => Self::decode_short(path, tail),
             [children @ .., value] if children.len() == 16 => {
                 if **value != [alloy_rlp::EMPTY_STRING_CODE] {
-                    return Err("a branch has a value".into());
+                    return Err(MalformedNode::BranchValue);
                 }
                 let mut nodes: Box<[Self; 16]> = Box::default();
                 for (node, child) in nodes.iter_mut().zip(children) {
@@ -56,11 +81,11 @@ impl Node {
                 }
                 Ok(Self::Branch(nodes))
             }
-            _ => Err(format!("a node has 2 or 17 items, found {}", items.len())),
+            _ => Err(MalformedNode::ItemCount(items.len())),
         }
     }
 
-    fn decode_short(path: &[u8], tail: &[u8]) -> Result<Self, String> {
+    fn decode_short(path: &[u8], tail: &[u8]) -> Result<Self, MalformedNode> {
         let (path, is_leaf) = decode_path(string(path)?)?;
         if is_leaf {
             return Ok(Self::Leaf {
@@ -69,7 +94,7 @@ impl Node {
             });
         }
         match Self::decode_child(tail)? {
-            Self::Empty => Err("an extension leads nowhere".into()),
+            Self::Empty => Err(MalformedNode::EmptyExtension),
             child => Ok(Self::Extension {
                 path,
                 child: Box::new(child),
@@ -78,7 +103,7 @@ impl Node {
     }
 
     /// Decodes a reference to a child, which is empty, a hash, or an inline node of less than 32 bytes.
-    fn decode_child(mut raw: &[u8]) -> Result<Self, String> {
+    fn decode_child(mut raw: &[u8]) -> Result<Self, MalformedNode> {
         if raw.len() < 32 && raw.first().is_some_and(|byte| *byte >= alloy_rlp::EMPTY_LIST_CODE) {
             return Self::decode_list(&mut raw);
         }
@@ -86,7 +111,7 @@ impl Node {
             [] => Ok(Self::Empty),
             bytes => B256::try_from(bytes)
                 .map(Self::Stored)
-                .map_err(|_| format!("a child has {} bytes", bytes.len())),
+                .map_err(|_| MalformedNode::ChildLength(bytes.len())),
         }
     }
 
@@ -143,34 +168,34 @@ impl Node {
 }
 
 /// Splits off one RLP item with its header.
-fn item<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], String> {
+fn item<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], MalformedNode> {
     let start = *bytes;
-    let header = Header::decode(bytes).map_err(|e| e.to_string())?;
+    let header = Header::decode(bytes)?;
     let Some((_, rest)) = bytes.split_at_checked(header.payload_length) else {
-        return Err("an item is cut short".into());
+        return Err(MalformedNode::Truncated);
     };
     *bytes = rest;
     Ok(start.get(..start.len() - rest.len()).unwrap_or_default())
 }
 
 /// Returns the payload of an RLP string.
-fn string(mut raw: &[u8]) -> Result<&[u8], String> {
-    Header::decode_bytes(&mut raw, false).map_err(|e| e.to_string())
+fn string(mut raw: &[u8]) -> Result<&[u8], MalformedNode> {
+    Ok(Header::decode_bytes(&mut raw, false)?)
 }
 
 /// Reads a hex-prefix path: its nibbles, and whether it ends in a leaf.
-fn decode_path(bytes: &[u8]) -> Result<(Nibbles, bool), String> {
+fn decode_path(bytes: &[u8]) -> Result<(Nibbles, bool), MalformedNode> {
     let Some((flag, rest)) = bytes.split_first() else {
-        return Err("a path is empty".into());
+        return Err(MalformedNode::EmptyPath);
     };
     let mut path = Nibbles::default();
     match flag >> 4 {
         0 | 2 if flag & 0xf == 0 => {}
         1 | 3 => path.push(flag & 0xf),
-        _ => return Err(format!("a path starts with {flag:#x}")),
+        _ => return Err(MalformedNode::PathFlag(*flag)),
     }
     if rest.len() > 32 || path.len() + 2 * rest.len() > 64 {
-        return Err(format!("a path has {} bytes", bytes.len()));
+        return Err(MalformedNode::PathLength(bytes.len()));
     }
     path.extend(&Nibbles::unpack(rest));
     Ok((path, flag & 0x20 != 0))

@@ -325,7 +325,8 @@ impl Assembler {
             .proposer()
             .ok_or_else(|| invalid("it names no proposer"))?;
         let carried = self.carried(ledger, parent, block)?;
-        check_turn(ledger, parent.unix_ms, carried.as_ref(), &proposer, unix_ms).map_err(invalid)?;
+        check_turn(ledger, parent.unix_ms, carried.as_ref(), &proposer, unix_ms)
+            .map_err(|error| invalid(error.to_string()))?;
         let context = self.context(
             parent.height + 1,
             unix_ms,

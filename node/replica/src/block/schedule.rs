@@ -5,9 +5,21 @@
 //! head.
 
 use althing_ledger::Ledger;
+use althing_types::steps::StepError;
 use althing_types::{NodeId, SealerSet};
 
 use crate::recovery::BlockRecovery;
+
+/// The reason why a block's time or proposer is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TurnError {
+    #[error("its time {unix_ms} ms is not after its parent's {parent_ms} ms")]
+    NotAfterParent { unix_ms: u64, parent_ms: u64 },
+    #[error("its proposer {} does not seal at its height", .0.short())]
+    NotSealer(NodeId),
+    #[error(transparent)]
+    Step(StepError),
+}
 
 /// Returns the timestamp, in Unix milliseconds, that a leader gives its block when its wall clock shows `wall_ms`.
 pub(crate) fn block_ms(
@@ -30,19 +42,17 @@ pub(crate) fn check_turn(
     carried: Option<&BlockRecovery>,
     proposer: &NodeId,
     unix_ms: u64,
-) -> Result<(), String> {
+) -> Result<(), TurnError> {
     if unix_ms <= parent_ms {
-        return Err(format!(
-            "its time {unix_ms} ms is not after its parent's {parent_ms} ms"
-        ));
+        return Err(TurnError::NotAfterParent { unix_ms, parent_ms });
     }
     let sealers = sealers(ledger, carried);
     if !sealers.contains(proposer) {
-        return Err(format!("its proposer {} does not seal at its height", proposer.short()));
+        return Err(TurnError::NotSealer(*proposer));
     }
     let steps = ledger.genesis().consensus.steps();
     let checked = steps.map_or(Ok(()), |steps| steps.check(parent_ms, unix_ms, proposer, &sealers));
-    checked.map_err(|error| error.to_string())
+    checked.map_err(TurnError::Step)
 }
 
 fn sealers(ledger: &Ledger, carried: Option<&BlockRecovery>) -> SealerSet {

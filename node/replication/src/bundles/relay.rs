@@ -27,10 +27,13 @@ pub type PeerAgency = Option<[u8; 32]>;
 
 /// Verifies agency certificates against the chain certificates that the node trusts.
 pub trait Certifier {
+    /// The reason why a certificate is not accepted.
+    type Error: std::fmt::Display;
+
     fn suite(&self) -> &dyn Suite;
     /// Returns the public key of a PEM agency certificate that is currently valid, or the reason why it is not
     /// accepted.
-    fn agency_key(&self, certificate: &str) -> Result<NodeId, String>;
+    fn agency_key(&self, certificate: &str) -> Result<NodeId, Self::Error>;
 }
 
 /// The reason why a bundle, or a message about bundles, is rejected.
@@ -101,7 +104,9 @@ impl Relay {
         if bundle.bytes() > BUNDLE_BYTES_MAX {
             return Err(Refusal::Huge(bundle.bytes()));
         }
-        let key = certifier.agency_key(&bundle.certificate).map_err(Refusal::Stranger)?;
+        let key = certifier
+            .agency_key(&bundle.certificate)
+            .map_err(|error| Refusal::Stranger(error.to_string()))?;
         let suite = certifier.suite();
         let hash = suite.hash_fn()(&bundle.signed());
         let verified = suite.verify_node(key.as_bytes(), &hash, bundle.signature.as_slice());

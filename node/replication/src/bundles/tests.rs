@@ -15,11 +15,13 @@ fn key(agency: u8) -> Arc<dyn NodeKey> {
 }
 
 impl Certifier for Chain {
+    type Error = &'static str;
+
     fn suite(&self) -> &dyn Suite {
         &StandardSuite
     }
 
-    fn agency_key(&self, certificate: &str) -> Result<NodeId, String> {
+    fn agency_key(&self, certificate: &str) -> Result<NodeId, Self::Error> {
         let agency = certificate.parse().ok().filter(|agency| *agency < 200);
         Ok(NodeId::new(key(agency.ok_or("another chain")?).public_key()))
     }

@@ -107,8 +107,8 @@ impl Connection {
         match frame.kind {
             kind::RPC => self.requests.answer(&frame, in_flight),
             kind::HANDSHAKE => {
-                let dialect =
-                    Dialect::negotiate(&frame.body).map_err(|why| End::Fault(ChannelFault::Malformed, why))?;
+                let dialect = Dialect::negotiate(&frame.body)
+                    .map_err(|why| End::Fault(ChannelFault::Malformed, why.to_string()))?;
                 if dialect.reorders {
                     tokio::time::sleep(HANDSHAKE_PAUSE).await;
                 }

@@ -8,6 +8,15 @@ use crate::fisco::FISCO_VERSION;
 
 const VERSION_MAX: u32 = 3;
 
+/// The reason why a client's handshake message is refused.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum HandshakeError {
+    #[error("the handshake: {0}")]
+    Malformed(serde_json::Error),
+    #[error("the handshake offers the versions {least} to {most}; 1 to {VERSION_MAX} are served")]
+    Versions { least: u32, most: u32 },
+}
+
 /// The result of a handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dialect {
@@ -33,15 +42,13 @@ impl Dialect {
     };
 
     /// The highest version that both sides support.
-    pub(super) fn negotiate(body: &[u8]) -> Result<Self, String> {
-        let offer: Offer = serde_json::from_slice(body).map_err(|error| format!("the handshake: {error}"))?;
+    pub(super) fn negotiate(body: &[u8]) -> Result<Self, HandshakeError> {
+        let offer: Offer = serde_json::from_slice(body).map_err(HandshakeError::Malformed)?;
         let least = offer.minimum_support;
         let most = offer.maximum_support;
         let version = most.min(VERSION_MAX);
         if version < least.max(1) {
-            return Err(format!(
-                "the handshake offers the versions {least} to {most}; 1 to {VERSION_MAX} are served"
-            ));
+            return Err(HandshakeError::Versions { least, most });
         }
         let reorders = offer.client_type.starts_with("java");
         Ok(Self { version, reorders })

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::connection;
 use super::reader::End;
-use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
+use crate::client::{Access, ClientRefusal, ClientRegistration, ListenerTls, LiveClients};
 use crate::connection::close_when_unread;
 use crate::limits::flow_control::FlowControl;
 use crate::limits::permits::ClientId;
@@ -87,11 +87,11 @@ impl ChannelListener {
         context: Arc<ListenerContext>,
         stream: TcpStream,
         number: u64,
-    ) -> Result<(Box<TlsStream<TcpStream>>, Session, ClientRegistration), String> {
+    ) -> Result<(Box<TlsStream<TcpStream>>, Session, ClientRegistration), ClientRefusal> {
         let handshake = TlsAcceptor::from(self.tls.server_config()).accept(stream);
         let stream = timeout(context.limits.arrival_timeout, handshake).await;
-        let stream = stream.map_err(|_| "the TLS handshake took too long")?;
-        let stream = stream.map_err(|error| format!("TLS: {error}"))?;
+        let stream = stream.map_err(|_| ClientRefusal::HandshakeTimeout)?;
+        let stream = stream.map_err(ClientRefusal::Handshake)?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         let flow = Arc::new(FlowControl::default());
         // Register before verifying: a revocation in between is then caught either here or by `LiveClients::recheck`.

@@ -115,7 +115,7 @@ impl GroupLifecycles {
         let config = &self.starter.config;
         let genesis = request::genesis(config.chain.id, config.chain.cryptography, id, asked);
         let genesis = genesis.and_then(|genesis| request::not_ahead(genesis, crate::os::clock::unix_seconds()));
-        let genesis = genesis.map_err(|why| LifecycleAnswer::new(LifecycleCode::Parameters, why))?;
+        let genesis = genesis.map_err(|why| LifecycleAnswer::new(LifecycleCode::Parameters, why.to_string()))?;
         let _guard = self.starter.change_lock();
         if self.state_of(id).0 != Lifecycle::Inexistent {
             return Err(self.exists(id, &genesis));
@@ -186,7 +186,7 @@ impl GroupLifecycles {
             let message = format!("{} is not there; put it back", self.starter.genesis_file(id).display());
             return Err(LifecycleAnswer::new(LifecycleCode::GenesisMissing, message));
         }
-        self.starter.start_one(id).map_err(internal)?;
+        self.starter.start_one(id).map_err(|error| internal(one_line(&error)))?;
         self.write_state(id, RequestedState::Running)?;
         Ok(self
             .starter

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use althing_types::genesis::{Cryptography, parse_genesis};
 use althing_types::text::shortened;
 use althing_types::{Genesis, GroupId, NodeId};
+use anyhow::{Context as _, anyhow, bail};
 use serde_json::Value;
 
 /// The number of characters of invalid input that an error quotes.
@@ -25,20 +26,20 @@ pub(super) fn genesis(
     cryptography: Cryptography,
     group: GroupId,
     asked: &Value,
-) -> Result<Genesis, String> {
-    let asked = asked.as_object().ok_or(
+) -> anyhow::Result<Genesis> {
+    let asked = asked.as_object().context(
         "the second parameter is not an object; accepted is {\"timestamp\": \"ms\", \"sealers\": [nodeID, ...]}",
     )?;
     if let Some(unknown) = asked.keys().find(|key| !KEYS.contains(&key.as_str())) {
-        return Err(format!(
+        bail!(
             "{:?} is not known; {} are",
             shortened(unknown, QUOTED_CHARS_MAX),
             KEYS.join(", ")
-        ));
+        );
     }
     match asked.get("enable_free_storage") {
         None | Some(Value::Bool(false)) => {}
-        Some(_) => return Err("enable_free_storage: this ledger has one gas table; false is accepted".to_owned()),
+        Some(_) => bail!("enable_free_storage: this ledger has one gas table; false is accepted"),
     }
     let timestamp = timestamp(asked.get("timestamp"))?;
     let sealers = sealers(asked.get("sealers"))?;
@@ -50,13 +51,13 @@ pub(super) fn genesis(
     let _ = writeln!(text, "\n[group]\nid={group}\ntimestamp={timestamp}\n");
     let sm_crypto = cryptography.sm_crypto();
     let _ = writeln!(text, "[chain]\nid={chain_id}\nsm_crypto={sm_crypto}");
-    parse_genesis("the request", &text).map_err(|error| error.to_string())
+    Ok(parse_genesis("the request", &text)?)
 }
 
 /// Refuses a genesis with a future timestamp: contracts would see that time until the clocks reach it.
-pub(super) fn not_ahead(genesis: Genesis, now_seconds: u64) -> Result<Genesis, String> {
+pub(super) fn not_ahead(genesis: Genesis, now_seconds: u64) -> anyhow::Result<Genesis> {
     match (genesis.timestamp_ms / 1000).saturating_sub(now_seconds) {
-        ahead if ahead > AHEAD_SECONDS_MAX => Err(format!(
+        ahead if ahead > AHEAD_SECONDS_MAX => Err(anyhow!(
             "timestamp is {ahead} s ahead of this node's clock; accepted is a time that has passed, in milliseconds since 1970 (UTC)"
         )),
         _ => Ok(genesis),
@@ -64,33 +65,33 @@ pub(super) fn not_ahead(genesis: Genesis, now_seconds: u64) -> Result<Genesis, S
 }
 
 /// Milliseconds since 1970, as decimal text.
-fn timestamp(asked: Option<&Value>) -> Result<u64, String> {
+fn timestamp(asked: Option<&Value>) -> anyhow::Result<u64> {
     let accepted = "accepted are milliseconds since 1970 as decimal text, such as \"1767225600000\"";
-    let asked = asked.ok_or_else(|| format!("timestamp is missing; {accepted}"))?;
+    let asked = asked.ok_or_else(|| anyhow!("timestamp is missing; {accepted}"))?;
     let text = asked.as_str().map_or_else(|| asked.to_string(), str::to_owned);
     let digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let number = digits.then(|| text.parse().ok()).flatten();
-    number.ok_or_else(|| format!("timestamp is {:?}; {accepted}", shortened(&text, QUOTED_CHARS_MAX)))
+    number.ok_or_else(|| anyhow!("timestamp is {:?}; {accepted}", shortened(&text, QUOTED_CHARS_MAX)))
 }
 
-fn sealers(asked: Option<&Value>) -> Result<BTreeSet<NodeId>, String> {
+fn sealers(asked: Option<&Value>) -> anyhow::Result<BTreeSet<NodeId>> {
     let accepted = "accepted is a list of nodeIDs, 128 hex digits each";
     let asked = asked.and_then(Value::as_array);
-    let asked = asked.ok_or_else(|| format!("sealers is missing or no list; {accepted}"))?;
+    let asked = asked.ok_or_else(|| anyhow!("sealers is missing or no list; {accepted}"))?;
     if asked.is_empty() {
-        return Err(format!("sealers is empty; {accepted}"));
+        bail!("sealers is empty; {accepted}");
     }
     let mut sealers = BTreeSet::new();
     for (index, sealer) in asked.iter().enumerate() {
         let text = sealer.as_str().map_or_else(|| sealer.to_string(), str::to_lowercase);
         let node: NodeId = text.parse().map_err(|_| {
-            format!(
+            anyhow!(
                 "sealers[{index}] is {:?}; {accepted}",
                 shortened(&text, QUOTED_CHARS_MAX)
             )
         })?;
         if !sealers.insert(node) {
-            return Err(format!("sealers[{index}], node {}, is named twice", node.short()));
+            bail!("sealers[{index}], node {}, is named twice", node.short());
         }
     }
     Ok(sealers)
@@ -103,7 +104,7 @@ mod tests {
 
     use super::*;
 
-    fn asked(asked: &Value) -> Result<Genesis, String> {
+    fn asked(asked: &Value) -> anyhow::Result<Genesis> {
         genesis(20_260, Cryptography::Standard, GroupId::try_from(7).unwrap(), asked)
     }
 
@@ -111,7 +112,7 @@ mod tests {
     fn genesis_is_refused_when_its_time_is_to_come() {
         let genesis = asked(&json!({"timestamp": "1767225600000", "sealers": ["ab".repeat(64)]})).unwrap();
         assert!(not_ahead(genesis.clone(), 1_767_225_590).is_ok());
-        let why = not_ahead(genesis, 1_767_225_600 - 8 * 3600).unwrap_err();
+        let why = not_ahead(genesis, 1_767_225_600 - 8 * 3600).unwrap_err().to_string();
         assert!(why.starts_with("timestamp is 28800 s ahead"), "{why}");
     }
 
@@ -160,7 +161,7 @@ mod tests {
                 "\"colour\" is not known",
             ),
         ] {
-            let error = asked(&request).unwrap_err();
+            let error = asked(&request).unwrap_err().to_string();
             assert!(error.contains(words), "{request}: {error}");
         }
     }

@@ -25,6 +25,15 @@ const LEVELS: &[(&str, LogLevel)] = &[
     ("error", LogLevel::Error),
 ];
 
+/// An invalid combination of the TLS settings in `[rpc]`.
+#[derive(Debug, thiserror::Error)]
+enum RpcTlsError {
+    #[error("[rpc] tls_client_auth says how tls_client_ca is used; give that one too, or neither")]
+    ClientAuthWithoutCa,
+    #[error("[rpc] tls_cert and tls_key go together, and tls_client_ca only with them; give both or none")]
+    Incomplete,
+}
+
 /// Origins are compared byte by byte with a browser's `Origin` header, which has no path.
 fn origin() -> Syntax<String> {
     let is_origin = |text: &str| {
@@ -46,7 +55,7 @@ pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, Conf
     file.finish()?;
     config.rpc.tls = tls.check().map_err(|what| ConfigError::Rule {
         file: file_name.to_owned(),
-        what: what.to_owned(),
+        what: what.to_string(),
     })?;
     Ok(config)
 }
@@ -275,7 +284,7 @@ impl TlsKeys {
         }
     }
 
-    fn check(self) -> Result<Option<RpcTls>, &'static str> {
+    fn check(self) -> Result<Option<RpcTls>, RpcTlsError> {
         let Self {
             certificate,
             key,
@@ -283,7 +292,7 @@ impl TlsKeys {
             client_auth,
         } = self;
         if client_auth.is_some() && client_ca.is_none() {
-            return Err("[rpc] tls_client_auth says how tls_client_ca is used; give that one too, or neither");
+            return Err(RpcTlsError::ClientAuthWithoutCa);
         }
         match (certificate, key) {
             (Some(certificate), Some(key)) => Ok(Some(RpcTls {
@@ -293,7 +302,7 @@ impl TlsKeys {
                 client_auth: client_auth.unwrap_or_default(),
             })),
             (None, None) if client_ca.is_none() => Ok(None),
-            _ => Err("[rpc] tls_cert and tls_key go together, and tls_client_ca only with them; give both or none"),
+            _ => Err(RpcTlsError::Incomplete),
         }
     }
 }

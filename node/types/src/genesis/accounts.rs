@@ -11,6 +11,45 @@ pub const ACCOUNTS_BYTES_MAX: usize = 192 * 1024;
 /// Numbers that JavaScript clients read without loss.
 const NONCE_MAX: u64 = (1 << 53) - 1;
 
+/// The reason why one account of a genesis is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AccountFault {
+    #[error("a key or value of its storage is not 0x and 1 to 64 hex digits")]
+    StorageSyntax,
+    #[error("its storage has one key in two spellings; remove one")]
+    DuplicateStorageKey,
+    #[error("its balance is not a whole number of wei below 2^256, in decimal or behind 0x")]
+    BalanceSyntax,
+    #[error("its code is not 0x and an even number of hex digits")]
+    CodeSyntax,
+    #[error("0x1000 to 0x1fff and 0x5000 to 0x5fff are reserved for system contracts; choose another address")]
+    SystemAddress,
+    #[error("0x10000 to 0xffffffff are reserved for the handles of tables; choose another address")]
+    TableAddress,
+    #[error("0x1 to 0x1ff are reserved for precompiled contracts and take only a balance; choose another address")]
+    PrecompileAddress,
+    #[error("it has storage but no code that could read it; add the code")]
+    StorageWithoutCode,
+    #[error("it is empty; give it a balance, a nonce or code, or remove it")]
+    Empty,
+    #[error("its code begins with 0xEF, as no contract may (EIP-3541); a delegation needs a transaction")]
+    ReservedCodePrefix,
+    #[error("its nonce exceeds 2^53 - 1; lower it")]
+    NonceTooHigh,
+    #[error(
+        "the upper and lower case of its address are not its checksum (EIP-55), so a digit is probably wrong; copy it again"
+    )]
+    Checksum,
+    #[error("with its balance, the sum of all exceeds 2^256 - 1; lower them")]
+    SupplyOverflow,
+    #[error("it is listed twice; merge the entries")]
+    Duplicate,
+    #[error("one of the predeploys has this address; remove the account or the predeploy")]
+    PredeployAddress,
+    #[error("it has a seat in the committee, and an account with code cannot sign votes; remove the code")]
+    SeatWithCode,
+}
+
 /// An account of block 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GenesisAccount {
@@ -48,7 +87,7 @@ pub enum AccountsError {
     #[error("entry {0}: the address is not 0x and 40 hex digits")]
     Address(usize),
     #[error("account {0:#x}: {1}")]
-    Account(Address, &'static str),
+    Account(Address, AccountFault),
     #[error(
         "the accounts take {0} bytes, and at most {ACCOUNTS_BYTES_MAX} are accepted; a byte of code counts 2 and a word of storage 138. Create the rest by transactions"
     )]
@@ -106,9 +145,9 @@ impl TryFrom<Vec<AccountText>> for Accounts {
             account.check(&address).map_err(refused)?;
             // Coins are never minted, so no later balance can overflow.
             let sum = supply.checked_add(account.balance);
-            supply = sum.ok_or_else(|| refused("with its balance, the sum of all exceeds 2^256 - 1; lower them"))?;
+            supply = sum.ok_or_else(|| refused(AccountFault::SupplyOverflow))?;
             if accounts.0.insert(address, account).is_some() {
-                return Err(refused("it is listed twice; merge the entries"));
+                return Err(refused(AccountFault::Duplicate));
             }
         }
         match accounts.json().len() {
@@ -119,45 +158,39 @@ impl TryFrom<Vec<AccountText>> for Accounts {
 }
 
 impl GenesisAccount {
-    fn read(text: &AccountText) -> Result<Self, &'static str> {
+    fn read(text: &AccountText) -> Result<Self, AccountFault> {
         let mut storage = BTreeMap::new();
         for (key, value) in &text.storage {
             let word = hex_word(key).zip(hex_word(value));
-            let (key, value) = word.ok_or("a key or value of its storage is not 0x and 1 to 64 hex digits")?;
+            let (key, value) = word.ok_or(AccountFault::StorageSyntax)?;
             if storage.insert(key, value).is_some() {
-                return Err("its storage has one key in two spellings; remove one");
+                return Err(AccountFault::DuplicateStorageKey);
             }
         }
         storage.retain(|_, value| !value.is_zero());
         let balance = text.balance.as_deref().map_or(Some(U256::ZERO), parse_quantity);
         let code = hex_bytes(text.code.as_deref().unwrap_or("0x"));
         Ok(Self {
-            balance: balance.ok_or("its balance is not a whole number of wei below 2^256, in decimal or behind 0x")?,
+            balance: balance.ok_or(AccountFault::BalanceSyntax)?,
             nonce: text.nonce.unwrap_or(0),
-            code: code
-                .ok_or("its code is not 0x and an even number of hex digits")?
-                .into(),
+            code: code.ok_or(AccountFault::CodeSyntax)?.into(),
             storage,
         })
     }
 
-    fn check(&self, address: &Address) -> Result<(), &'static str> {
+    fn check(&self, address: &Address) -> Result<(), AccountFault> {
         let has_code = !self.code.is_empty();
         // Whole ranges, so that a later protocol version can add contracts without another rule here.
         let why = match small_number(address) {
-            Some(0x1000..=0x1fff | 0x5000..=0x5fff) => {
-                "0x1000 to 0x1fff and 0x5000 to 0x5fff are reserved for system contracts; choose another address"
-            }
-            Some(0x1_0000..) => "0x10000 to 0xffffffff are reserved for the handles of tables; choose another address",
+            Some(0x1000..=0x1fff | 0x5000..=0x5fff) => AccountFault::SystemAddress,
+            Some(0x1_0000..) => AccountFault::TableAddress,
             _ if is_precompile(address) && (has_code || self.nonce != 0 || !self.storage.is_empty()) => {
-                "0x1 to 0x1ff are reserved for precompiled contracts and take only a balance; choose another address"
+                AccountFault::PrecompileAddress
             }
-            _ if !has_code && !self.storage.is_empty() => "it has storage but no code that could read it; add the code",
-            _ if *self == Self::default() => "it is empty; give it a balance, a nonce or code, or remove it",
-            _ if self.code.starts_with(&[0xef]) => {
-                "its code begins with 0xEF, as no contract may (EIP-3541); a delegation needs a transaction"
-            }
-            _ if self.nonce > NONCE_MAX => "its nonce exceeds 2^53 - 1; lower it",
+            _ if !has_code && !self.storage.is_empty() => AccountFault::StorageWithoutCode,
+            _ if *self == Self::default() => AccountFault::Empty,
+            _ if self.code.starts_with(&[0xef]) => AccountFault::ReservedCodePrefix,
+            _ if self.nonce > NONCE_MAX => AccountFault::NonceTooHigh,
             _ => return Ok(()),
         };
         Err(why)
@@ -193,12 +226,10 @@ impl GenesisAccount {
 }
 
 /// Mixed case is a checksum (EIP-55). Coins at a mistyped address would be lost for good.
-fn check_spelling(text: &str, address: &Address) -> Result<(), &'static str> {
+fn check_spelling(text: &str, address: &Address) -> Result<(), AccountFault> {
     let has = |case: fn(&u8) -> bool| text.bytes().skip(2).any(|digit| case(&digit));
     if has(u8::is_ascii_lowercase) && has(u8::is_ascii_uppercase) && text != address.to_checksum(None) {
-        return Err(
-            "the upper and lower case of its address are not its checksum (EIP-55), so a digit is probably wrong; copy it again",
-        );
+        return Err(AccountFault::Checksum);
     }
     Ok(())
 }

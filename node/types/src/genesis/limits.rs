@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::{AccountsError, ConsensusConfig, ConsensusKind, Genesis, GenesisError};
+use super::{AccountFault, AccountsError, ConsensusConfig, ConsensusKind, Genesis, GenesisError};
 use crate::codec::{BLOCK_CONTENT_BYTES_MAX, SEALERS_MAX};
 
 /// Numbers that JavaScript clients read without loss.
@@ -109,12 +109,12 @@ fn check_steps(source: &str, consensus: &ConsensusConfig) -> Result<(), GenesisE
 fn check_accounts(genesis: &Genesis) -> Result<(), AccountsError> {
     let mut predeployed = genesis.predeploys.iter().map(|predeploy| predeploy.address());
     if let Some(address) = predeployed.find(|address| genesis.accounts.get(address).is_some()) {
-        let why = "one of the predeploys has this address; remove the account or the predeploy";
+        let why = AccountFault::PredeployAddress;
         return Err(AccountsError::Account(address, why));
     }
     let mut seats = genesis.committee.seats.iter().map(|seat| seat.account);
     let disabled = seats.find(|seat| genesis.accounts.get(seat).is_some_and(|it| !it.code.is_empty()));
-    let why = "it has a seat in the committee, and an account with code cannot sign votes; remove the code";
+    let why = AccountFault::SeatWithCode;
     disabled.map_or(Ok(()), |seat| Err(AccountsError::Account(seat, why)))
 }
 

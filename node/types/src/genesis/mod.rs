@@ -10,7 +10,8 @@ mod parse;
 mod render;
 
 pub use accounts::{
-    ACCOUNTS_BYTES_MAX, AccountText, Accounts, AccountsError, GenesisAccount, is_precompile, parse_quantity,
+    ACCOUNTS_BYTES_MAX, AccountFault, AccountText, Accounts, AccountsError, GenesisAccount, is_precompile,
+    parse_quantity,
 };
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,

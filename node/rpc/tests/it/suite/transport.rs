@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_rpc::{Client, Limits, ListenerTls, Origins, ServeConfig, ServeError};
+use althing_rpc::{Client, ClientRefusal, Limits, ListenerTls, Origins, ServeConfig, ServeError};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use serde_json::{Value, json};
 
@@ -233,8 +233,8 @@ impl ListenerTls for FixedTls {
         Arc::clone(&self.0)
     }
 
-    fn client(&self, _chain: &[CertificateDer<'static>]) -> Result<Client, String> {
-        Err("nobody is asked for a certificate here".to_owned())
+    fn client(&self, _chain: &[CertificateDer<'static>]) -> Result<Client, ClientRefusal> {
+        Err(ClientRefusal::UnexpectedCertificate)
     }
 }
 

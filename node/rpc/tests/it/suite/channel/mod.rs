@@ -9,7 +9,7 @@ mod requests;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use althing_rpc::{ChannelConfig, Client, Limits, ListenerTls, ServeConfig};
+use althing_rpc::{ChannelConfig, Client, ClientRefusal, Limits, ListenerTls, ServeConfig};
 use rustls::pki_types::CertificateDer;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -38,9 +38,9 @@ impl ListenerTls for OneClient {
         Arc::clone(&self.config)
     }
 
-    fn client(&self, _chain: &[CertificateDer<'static>]) -> Result<Client, String> {
+    fn client(&self, _chain: &[CertificateDer<'static>]) -> Result<Client, ClientRefusal> {
         if self.is_revoked.load(Ordering::Relaxed) {
-            return Err("revoked".to_owned());
+            return Err(ClientRefusal::Certificate("revoked".into()));
         }
         Ok(Client {
             role: Some("sdk".into()),
