@@ -29,10 +29,10 @@ use crate::os::clock::Clock;
 use crate::os::descriptors;
 use crate::relay::bundles::Bundles;
 use crate::release::Release;
+use crate::supervisor::Supervisor;
 use crate::supervisor::groups::Groups;
 use crate::supervisor::lifecycle::GroupLifecycles;
 use crate::supervisor::reload::{ReloadContext, Watcher};
-use crate::supervisor::starter::Supervisor;
 use crate::tls::rpc::{JsonRpc, RpcListenerTls};
 use crate::tls::{channel, token_file};
 
@@ -91,7 +91,7 @@ impl Node {
         groups.stores.metrics.register(&mut registry);
         groups.backup_metrics.register(&mut registry);
         let (bundles, bundles_task) = Bundles::connect(&network, Arc::clone(&suite), stop.clone());
-        let starter = Supervisor {
+        let supervisor = Supervisor {
             files: files.clone(),
             config: config.clone(),
             own,
@@ -105,8 +105,8 @@ impl Node {
             runtime: tokio::runtime::Handle::current(),
             change_lock: Mutex::default(),
         };
-        let starter = Arc::new(starter);
-        starter.start(files.group_ids(&config)?);
+        let supervisor = Arc::new(supervisor);
+        supervisor.start(files.group_ids(&config)?);
         let mut unless_started = StopGroups(Some(Arc::clone(&groups)));
         groups.follow_peers(network.clone(), stop.clone());
 
@@ -121,7 +121,7 @@ impl Node {
             version_suffix,
             network: network.clone(),
             started_at: clock.unix_ms() / 1_000,
-            lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
+            lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&supervisor))),
         });
         let tls = rpc_tls(&files, &config)?;
         let channel_tls = channel::load(&files, &config, &mut registry)?;
@@ -149,7 +149,7 @@ impl Node {
             .serve(address, stop.clone())
             .await?;
         let reloaded = ReloadContext {
-            starter,
+            supervisor,
             network: network.clone(),
             rpc: Arc::clone(&rpc),
             rpc_tls: tls,

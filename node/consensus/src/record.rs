@@ -11,7 +11,7 @@ use althing_types::{DecodeError, Recovery};
 /// The first byte of an abstention record. A protocol must not begin its own records with any of the kind bytes 5 to 8.
 const KIND_ABSTAIN: u8 = 5;
 const KIND_RECOVERED: u8 = 6;
-const KIND_MARKED: u8 = 7;
+const KIND_SEQUENCE: u8 = 7;
 const KIND_FORGOTTEN: u8 = 8;
 
 /// The position of a vote log that is kept in an external database, used to detect that the database was rolled back.
@@ -41,7 +41,7 @@ pub enum Record {
     Recovered(Box<Recovery>),
     /// The log's current vote sequence. A node with an external database writes it with each vote, to detect a rollback
     /// later. It is kept until a newer one replaces it.
-    Marked(VoteSequence),
+    Sequence(VoteSequence),
     /// Records how far the log has been pruned. It is written before votes are dropped, because the ledger that makes
     /// them unnecessary may later be lost or restored. It is kept until a newer one replaces it.
     Forgotten {
@@ -54,9 +54,9 @@ impl Record {
     /// The pseudo-height of a [`Self::Signed`] record that applies at all heights, such as Raft's term. Such a record
     /// is kept until a newer one replaces it.
     pub const LASTING: u64 = u64::MAX - 1;
-    /// The pseudo-height under which the vote sequence record, [`Self::Marked`], is stored so that pruning by height
+    /// The pseudo-height under which the vote sequence record, [`Self::Sequence`], is stored so that pruning by height
     /// keeps it.
-    pub const MARKED: u64 = u64::MAX - 2;
+    pub const SEQUENCE: u64 = u64::MAX - 2;
     /// The pseudo-height under which the record of pruned votes, [`Self::Forgotten`], is stored. It is the lowest value
     /// that is not a block's height.
     pub const FORGOTTEN: u64 = u64::MAX - 3;
@@ -67,7 +67,7 @@ impl Record {
         match self {
             Self::Signed { height, .. } => *height,
             Self::Abstain { .. } | Self::Recovered(_) => u64::MAX,
-            Self::Marked(_) => Self::MARKED,
+            Self::Sequence(_) => Self::SEQUENCE,
             Self::Forgotten { .. } => Self::FORGOTTEN,
         }
     }
@@ -87,7 +87,7 @@ impl Record {
                 Self::Recovered(recovery) => {
                     signed.retain(|before| before.height() <= recovery.height || before.height() == Self::LASTING);
                 }
-                Self::Abstain { .. } | Self::Marked(_) | Self::Forgotten { .. } => {}
+                Self::Abstain { .. } | Self::Sequence(_) | Self::Forgotten { .. } => {}
             }
         }
         signed
@@ -120,9 +120,9 @@ impl Record {
     }
 
     /// Returns the last vote sequence recorded in the log, or zero if there is none.
-    pub fn mark(log: &[Self]) -> VoteSequence {
+    pub fn sequence(log: &[Self]) -> VoteSequence {
         let last = log.iter().rev().find_map(|record| match record {
-            Self::Marked(mark) => Some(*mark),
+            Self::Sequence(sequence) => Some(*sequence),
             _ => None,
         });
         last.unwrap_or_default()
@@ -134,7 +134,7 @@ impl Record {
             Self::Signed { bytes, .. } => bytes.clone(),
             Self::Abstain { through } => [&[KIND_ABSTAIN], &alloy_rlp::encode(through)[..]].concat().into(),
             Self::Recovered(recovery) => [&[KIND_RECOVERED], &recovery.encode()[..]].concat().into(),
-            Self::Marked(mark) => [&[KIND_MARKED], &alloy_rlp::encode(mark)[..]].concat().into(),
+            Self::Sequence(sequence) => [&[KIND_SEQUENCE], &alloy_rlp::encode(sequence)[..]].concat().into(),
             Self::Forgotten { through } => [&[KIND_FORGOTTEN], &alloy_rlp::encode(through)[..]].concat().into(),
         }
     }
@@ -150,8 +150,8 @@ impl Record {
                 .map(|through| Self::Abstain { through })
                 .map_err(|error| DecodeError::malformed("an abstention record", error)),
             [KIND_RECOVERED, body @ ..] => Ok(Self::Recovered(Box::new(Recovery::decode(body)?))),
-            [KIND_MARKED, body @ ..] => alloy_rlp::decode_exact(body)
-                .map(Self::Marked)
+            [KIND_SEQUENCE, body @ ..] => alloy_rlp::decode_exact(body)
+                .map(Self::Sequence)
                 .map_err(|error| DecodeError::malformed("a vote sequence", error)),
             [KIND_FORGOTTEN, body @ ..] => alloy_rlp::decode_exact(body)
                 .map(|through| Self::Forgotten { through })

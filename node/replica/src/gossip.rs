@@ -153,7 +153,7 @@ impl GossipHost for Context {
 
     fn members(&self) -> Vec<NodeId> {
         let mut peers = self.group_sender.network().peers();
-        peers.retain(|peer| self.group_sender.audience().receives(peer));
+        peers.retain(|peer| self.group_sender.members().receives(peer));
         peers
     }
 

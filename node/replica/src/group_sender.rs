@@ -16,7 +16,7 @@ use crate::task::TaskKind;
 #[derive(Debug)]
 pub(crate) struct GroupSender {
     network: Arc<dyn Network>,
-    audience: Members,
+    members: Members,
     host: Arc<dyn Host>,
     metrics: Arc<dyn Metrics>,
 }
@@ -24,13 +24,13 @@ pub(crate) struct GroupSender {
 impl GroupSender {
     pub(crate) const fn new(
         network: Arc<dyn Network>,
-        audience: Members,
+        members: Members,
         host: Arc<dyn Host>,
         metrics: Arc<dyn Metrics>,
     ) -> Self {
         Self {
             network,
-            audience,
+            members,
             host,
             metrics,
         }
@@ -41,8 +41,8 @@ impl GroupSender {
     }
 
     /// Returns the set of peers that may receive this group's messages.
-    pub(crate) const fn audience(&self) -> &Members {
-        &self.audience
+    pub(crate) const fn members(&self) -> &Members {
+        &self.members
     }
 
     pub(crate) fn consensus_to_all(&self, message: Bytes) {
@@ -58,7 +58,7 @@ impl GroupSender {
     pub(crate) fn listen(&self, module: Module) -> Box<dyn Inbox> {
         let listener = ModuleListener {
             module,
-            audience: self.audience.clone(),
+            members: self.members.clone(),
             host: Arc::clone(&self.host),
             metrics: Arc::clone(&self.metrics),
         };
@@ -74,7 +74,7 @@ impl GroupSender {
 
     /// Reserves connection slots for the current members, of which `sealers` have precedence.
     pub(crate) fn reserve_connections(&self, sealers: &SealerSet) {
-        self.network.reserve_connections(&self.audience.members(), sealers);
+        self.network.reserve_connections(&self.members.ids(), sealers);
     }
 
     /// Releases the connection slots that were reserved for this group's members.
@@ -86,7 +86,7 @@ impl GroupSender {
     /// Broadcasts this node's sync status. It uses the high-priority consensus lane, because a status that waited
     /// behind blocks would make this node appear to be down and its clock to be slow.
     pub(crate) fn status_to_all(&self, message: Bytes) {
-        let is_recipient = |peer: &NodeId| self.audience.receives_status(peer);
+        let is_recipient = |peer: &NodeId| self.members.receives_status(peer);
         self.network
             .broadcast(Lane::Consensus, Module::Sync, message, &is_recipient);
     }
@@ -126,14 +126,14 @@ impl GroupSender {
     }
 
     fn to_members(&self, lane: Lane, module: Module, message: Bytes) {
-        let is_recipient = |peer: &NodeId| self.audience.receives(peer);
+        let is_recipient = |peer: &NodeId| self.members.receives(peer);
         self.network.broadcast(lane, module, message, &is_recipient);
     }
 
     /// Sends a message to a peer only if it is a member. The check is needed because the consensus resends its proposal
     /// to every peer that connects, and any node of the consortium can connect.
     fn to_member(&self, peer: &NodeId, lane: Lane, module: Module, message: Bytes) {
-        if self.audience.receives(peer) {
+        if self.members.receives(peer) {
             self.to(peer, lane, module, message);
         }
     }
@@ -146,7 +146,7 @@ impl GroupSender {
 /// The network callbacks for one inbox. They decide whose messages are queued, and wake the task that reads them.
 struct ModuleListener {
     module: Module,
-    audience: Members,
+    members: Members,
     host: Arc<dyn Host>,
     metrics: Arc<dyn Metrics>,
 }
@@ -155,7 +155,7 @@ impl Listener for ModuleListener {
     fn accepts(&self, peer: &NodeId) -> bool {
         // A node that is far behind, or on a false branch, does not know the current members. It must still be able to hear them.
         let is_open_to_all = matches!(self.module, Module::Sync | Module::Forks | Module::SnapshotPages);
-        let is_accepted = is_open_to_all || self.audience.receives(peer);
+        let is_accepted = is_open_to_all || self.members.receives(peer);
         if !is_accepted {
             self.metrics.message_refused("no_member");
         }

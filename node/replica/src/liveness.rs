@@ -115,7 +115,7 @@ impl Liveness {
             ..
         } = &*self.context;
         let is_needed = pool.with(|pool| pool.standstill()).needs_probe(ledger.head().height);
-        (is_needed && halt.reason().is_none() && group_sender.audience().includes_own())
+        (is_needed && halt.reason().is_none() && group_sender.members().includes_own())
             .then_some(Submission::EmptyTransaction)
     }
 

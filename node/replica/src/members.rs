@@ -40,7 +40,7 @@ impl Members {
     }
 
     /// Returns the nodeIDs of the group's current sealers and observers.
-    pub(crate) fn members(&self) -> Arc<BTreeSet<NodeId>> {
+    pub(crate) fn ids(&self) -> Arc<BTreeSet<NodeId>> {
         self.members.load_full()
     }
 
@@ -82,19 +82,19 @@ mod tests {
 
     #[test]
     fn free_node_gets_status_only_from_non_members() {
-        let audience = Members::new(node(1), false, BTreeSet::from([node(1), node(2)]));
-        assert!(audience.receives(&node(2)) && audience.receives_status(&node(2)));
-        assert!(!audience.receives(&node(3)) && !audience.receives_status(&node(3)));
-        let shared = audience.clone();
+        let members = Members::new(node(1), false, BTreeSet::from([node(1), node(2)]));
+        assert!(members.receives(&node(2)) && members.receives_status(&node(2)));
+        assert!(!members.receives(&node(3)) && !members.receives_status(&node(3)));
+        let shared = members.clone();
         shared.set(BTreeSet::from([node(2)]));
-        assert!(!audience.receives(&node(3)) && audience.receives_status(&node(3)));
+        assert!(!members.receives(&node(3)) && members.receives_status(&node(3)));
         shared.set(BTreeSet::from([node(2), node(3)]));
-        assert!(audience.receives(&node(3)));
+        assert!(members.receives(&node(3)));
     }
 
     #[test]
     fn free_node_receives_everything_when_allowed() {
-        let audience = Members::new(node(1), true, BTreeSet::from([node(1)]));
-        assert!(audience.receives(&node(3)) && audience.receives_status(&node(3)));
+        let members = Members::new(node(1), true, BTreeSet::from([node(1)]));
+        assert!(members.receives(&node(3)) && members.receives_status(&node(3)));
     }
 }

@@ -60,7 +60,7 @@ impl Pruning {
 }
 
 impl Context {
-    pub(crate) fn holdings(&self) -> AvailableRange {
+    pub(crate) fn available(&self) -> AvailableRange {
         AvailableRange {
             oldest: self.ledger.oldest(),
             is_pruning: self.pruning.is_on(),
@@ -84,7 +84,7 @@ impl Context {
     /// joining does not know the members, and falls back on any peers that announce it.
     pub(crate) fn holders(&self, part: Part, height: u64) -> Vec<NodeId> {
         let members = self.members_that(|status| has(status, part, height));
-        if !members.is_empty() || (self.group_sender.audience().includes_own() && self.awaited_checkpoint().is_none()) {
+        if !members.is_empty() || (self.group_sender.members().includes_own() && self.awaited_checkpoint().is_none()) {
             return members;
         }
         let view = self.view.load();
@@ -99,9 +99,9 @@ impl Context {
         // An empty ledger lacks nothing, but it does not have the states that this node lacks either.
         let needed = self.ledger.oldest().state.max(self.ledger.head().height.min(1));
         let nodes_that = |is_meant: fn(&AvailableRange) -> bool| {
-            let mut nodes = self.members_that(|status| status.height >= needed && is_meant(&status.holdings));
-            let counts = self.group_sender.audience().includes_own() && self.awaited_checkpoint().is_none();
-            nodes.extend((counts && is_meant(&self.holdings())).then_some(self.own));
+            let mut nodes = self.members_that(|status| status.height >= needed && is_meant(&status.available));
+            let counts = self.group_sender.members().includes_own() && self.awaited_checkpoint().is_none();
+            nodes.extend((counts && is_meant(&self.available())).then_some(self.own));
             nodes.sort_unstable();
             nodes
         };
@@ -110,8 +110,8 @@ impl Context {
             latest_checkpoint: self.latest_checkpoint(),
             trusted_checkpoint,
             unconfirmed: self.is_unconfirmed(),
-            archive_nodes: nodes_that(|holdings| holdings.is_archive),
-            with_all_states: nodes_that(|holdings| holdings.oldest.is_whole()),
+            archive_nodes: nodes_that(|available| available.is_archive),
+            with_all_states: nodes_that(|available| available.oldest.is_whole()),
         }
     }
 
@@ -126,13 +126,13 @@ impl Context {
         let view = self.view.load();
         let now_ms = self.clock.monotonic_ms();
         let recent = |id: &NodeId| Some((*id, view.recent_status(id, now_ms, STATUS_AGE_MS_MAX)?));
-        let members = self.group_sender.audience().members();
+        let members = self.group_sender.members().ids();
         members.iter().filter_map(recent).collect()
     }
 }
 
 fn has(status: &Status, part: Part, height: u64) -> bool {
-    (status.holdings.oldest.of(part)..=status.height).contains(&height)
+    (status.available.oldest.of(part)..=status.height).contains(&height)
 }
 
 /// Returns whether a peer with this status holds all blocks below `first`. Holding block 1 is not enough, because the
@@ -281,10 +281,10 @@ mod tests {
                 begun: true,
                 unix_ms: 0,
                 abstains_through: 0,
-                holdings: AvailableRange::default(),
+                available: AvailableRange::default(),
                 distance: None,
             };
-            status.holdings.oldest.receipt = oldest;
+            status.available.oldest.receipt = oldest;
             assert_eq!(has_all_before(&status, 151), is_keeper, "{oldest} to {height}");
         }
     }

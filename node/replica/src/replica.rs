@@ -120,12 +120,12 @@ impl Replica {
     /// Returns whether this node is entitled to the group's blocks, either as a member or because `allow_free_node` is
     /// set.
     pub fn is_member(&self) -> bool {
-        self.context.group_sender.audience().includes_own()
+        self.context.group_sender.members().includes_own()
     }
 
     /// Returns whether this node is a sealer or an observer of the group, according to its own ledger.
     pub fn is_listed(&self) -> bool {
-        self.context.group_sender.audience().members().contains(&self.own())
+        self.context.group_sender.members().ids().contains(&self.own())
     }
 
     /// Returns whether a new ledger has been completed from a snapshot. The host must then stop the replica and open it

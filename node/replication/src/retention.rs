@@ -26,9 +26,9 @@ pub struct Keepers {
 /// A member that prunes never counts. Otherwise all would see that the others still have a block, and drop it together.
 pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
     let keeps = |member: &&Member| {
-        let holdings = &member.status.holdings;
-        let has_all = holdings.oldest.body <= own.body.max(1) && holdings.oldest.receipt <= own.receipt.max(1);
-        has_all && !holdings.is_pruning
+        let available = &member.status.available;
+        let has_all = available.oldest.body <= own.body.max(1) && available.oldest.receipt <= own.receipt.max(1);
+        has_all && !available.is_pruning
     };
     let end = |member: &Member| member.status.height.saturating_add(1);
     let mut ends: Vec<u64> = members.iter().filter(keeps).map(end).collect();
@@ -39,7 +39,7 @@ pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
     };
     // Only a database of this node's agency suffices alone: one false claim by another agency must not be enough to
     // lose history.
-    let is_own_store = |member: &&Member| member.is_of_own_agency && member.status.holdings.has_store;
+    let is_own_store = |member: &&Member| member.is_of_own_agency && member.status.available.has_store;
     let by_store = members.iter().filter(keeps).filter(is_own_store).map(end).max();
     Keepers {
         count: ends.len(),
@@ -54,16 +54,16 @@ mod tests {
     use super::*;
 
     fn member(height: u64, change: impl FnOnce(&mut AvailableRange, &mut bool)) -> Member {
-        let mut holdings = AvailableRange::default();
+        let mut available = AvailableRange::default();
         let mut is_of_own_agency = false;
-        change(&mut holdings, &mut is_of_own_agency);
+        change(&mut available, &mut is_of_own_agency);
         let status = Status {
             height,
             hash: B256::ZERO,
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
-            holdings,
+            available,
             distance: None,
         };
         Member {

@@ -28,7 +28,7 @@ impl StartLog {
             let bytes = record.clone();
             self.lasting = Some(Record::Signed { height, bytes });
         }
-        is_lasting || height == Record::MARKED
+        is_lasting || height == Record::SEQUENCE
     }
 
     /// Returns the records for [`althing_consensus::Start::log`]: the whole log the first time, and afterwards only the

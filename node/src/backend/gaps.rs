@@ -47,7 +47,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
-            holdings: Default::default(),
+            available: Default::default(),
             distance: None,
         };
         for (head, highest, group_has_begun, expected) in [

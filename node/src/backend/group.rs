@@ -393,7 +393,7 @@ impl GroupBackend for GroupRpc {
             ),
             sealers: status.sealers.as_slice().to_vec(),
             connected: connected as u64,
-            pulse: self.group.pulse(),
+            synthetic_views: self.group.synthetic_views(),
         }
     }
 

@@ -244,13 +244,13 @@ impl Restore<'_> {
         let last = self.height.unwrap_or(usable);
         self.require_height(&mut newest, last)?;
         // A full backup also has the blocks before its snapshot, but an older one reaches them with less work.
-        let marked = self.spec.genesis.snapshots().newest(last).unwrap_or(0);
-        if *newest.states().end() <= marked {
+        let committed_base = self.spec.genesis.snapshots().newest(last).unwrap_or(0);
+        if *newest.states().end() <= committed_base {
             return Ok(Some((newest, last)));
         }
         let older = all
             .flatten()
-            .find(|(series, usable)| *usable >= last && *series.states().end() <= marked);
+            .find(|(series, usable)| *usable >= last && *series.states().end() <= committed_base);
         Ok(Some((older.map_or(newest, |(series, _)| series), last)))
     }
 

@@ -343,10 +343,10 @@ impl Parts<'_> {
                 parts.add(&chunk)
             })
         })?;
-        let mark = ledger
+        let commitment = ledger
             .header(height + ledger.genesis().snapshots().delay())?
             .and_then(|it| it.section.snapshot);
-        if mark.is_none_or(|mark| mark.state != hash(&hashes)) {
+        if commitment.is_none_or(|commitment| commitment.state != hash(&hashes)) {
             return Err(JoinError::refused(format!(
                 "the disk no longer has the certified state of block {height}"
             )));

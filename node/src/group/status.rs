@@ -256,7 +256,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
-            holdings: Default::default(),
+            available: Default::default(),
             distance: None,
         };
         SyncView {

@@ -10,13 +10,13 @@ use althing_types::status::GroupStatus;
 use super::Group;
 
 impl Group {
-    pub fn pulse(&self) -> SyntheticViews {
+    pub fn synthetic_views(&self) -> SyntheticViews {
         let now_ms = self.clock().unix_ms();
-        pulse(self.own(), &self.status(), &self.consensus(), &self.sync(), now_ms)
+        synthetic_views(self.own(), &self.status(), &self.consensus(), &self.sync(), now_ms)
     }
 }
 
-fn pulse(
+fn synthetic_views(
     own: NodeId,
     status: &GroupStatus,
     consensus: &ConsensusStatus,
@@ -53,14 +53,14 @@ mod tests {
     use althing_replication::sync::Status;
 
     /// The pulses of a node and of the four sealers, of which the first three work until `change` says otherwise.
-    fn pulses(own: u8, change: impl FnOnce(&mut GroupStatus, &mut ConsensusStatus, &mut SyncView)) -> (u64, Vec<u64>) {
+    fn views(own: u8, change: impl FnOnce(&mut GroupStatus, &mut ConsensusStatus, &mut SyncView)) -> (u64, Vec<u64>) {
         let announced = |peer: u8| Status {
             height: 10,
             hash: B256::ZERO,
             begun: true,
             unix_ms: u64::from(peer) * 1_000,
             abstains_through: 0,
-            holdings: Default::default(),
+            available: Default::default(),
             distance: Some(1),
         };
         let mut sync = SyncView {
@@ -74,32 +74,32 @@ mod tests {
         };
         let mut consensus = consensus();
         change(&mut status, &mut consensus, &mut sync);
-        let SyntheticViews { own, sealers } = pulse(node(own), &status, &consensus, &sync, 9_500);
-        (own, sealers.into_iter().map(|(_, pulse)| pulse).collect())
+        let SyntheticViews { own, sealers } = synthetic_views(node(own), &status, &consensus, &sync, 9_500);
+        (own, sealers.into_iter().map(|(_, view)| view).collect())
     }
 
     #[test]
-    fn only_live_sealers_have_a_pulse() {
-        assert_eq!(pulses(1, |_, _, _| ()), (9, vec![9, 2, 3, 0]));
-        let abstaining = pulses(1, |status, _, _| {
+    fn only_live_sealers_have_a_view() {
+        assert_eq!(views(1, |_, _, _| ()), (9, vec![9, 2, 3, 0]));
+        let abstaining = views(1, |status, _, _| {
             (status.in_sync, status.live) = (false, [2, 3, 4].map(node).into());
         });
         assert_eq!(abstaining, (0, vec![0, 2, 3, 4]));
     }
 
     #[test]
-    fn group_has_no_pulse_when_it_could_make_no_block() {
+    fn views_are_zero_when_the_group_could_make_no_block() {
         let none = (0, vec![0; 4]);
-        assert_eq!(pulses(1, |status, _, _| status.live = [1, 2].map(node).into()), none);
-        assert_eq!(pulses(1, |_, _, sync| sync.peers[0].1.distance = None), none);
-        assert_eq!(pulses(1, |status, _, _| status.stalled = true), none);
-        assert_eq!(pulses(1, |status, _, _| status.halted = Some(String::new())), none);
+        assert_eq!(views(1, |status, _, _| status.live = [1, 2].map(node).into()), none);
+        assert_eq!(views(1, |_, _, sync| sync.peers[0].1.distance = None), none);
+        assert_eq!(views(1, |status, _, _| status.stalled = true), none);
+        assert_eq!(views(1, |status, _, _| status.halted = Some(String::new())), none);
     }
 
     #[test]
-    fn observer_behind_one_member_has_a_pulse_while_it_follows() {
+    fn observer_behind_one_member_has_a_view_while_it_follows() {
         for (uplink, expected) in [(Some(node(2)), (9, vec![0, 2, 0, 0])), (None, (0, vec![0; 4]))] {
-            let found = pulses(5, |status, consensus, sync| {
+            let found = views(5, |status, consensus, sync| {
                 status.live = [node(2)].into();
                 sync.uplink = uplink;
                 (consensus.sealing, consensus.connected) = (false, vec![node(2)]);

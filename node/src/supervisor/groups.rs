@@ -25,7 +25,7 @@ pub struct Groups {
     state: RwLock<State>,
     /// Notified when a group is added or removed.
     changed: Notify,
-    pub(crate) openings: StartupTasks,
+    pub(crate) startup_tasks: StartupTasks,
     pub(crate) stores: Stores,
     pub(crate) backup_metrics: BackupMetrics,
 }
@@ -101,14 +101,14 @@ impl Groups {
     pub(crate) fn opening(&self) -> BTreeMap<GroupId, String> {
         let joined = self.state.read().joined.clone().into_iter();
         let joined = joined.map(|id| (id, format!("group {id} opens its ledger from a snapshot")));
-        let said = self.openings.said().into_iter();
+        let said = self.startup_tasks.said().into_iter();
         let said = said.filter_map(|(id, said)| Some((id, said.or_else(|| self.stores.how_far(id))?)));
         joined.chain(said).collect()
     }
 
     /// Cancels a group's opening and forgets its store.
     pub(crate) fn close(&self, id: GroupId) {
-        self.openings.cancel(id);
+        self.startup_tasks.cancel(id);
         self.stores.close(id);
     }
 
@@ -242,7 +242,7 @@ impl Groups {
     /// while the exit of the process destroys its globals, which aborts.
     pub fn stop(&self) {
         self.state.write().stopped = true;
-        self.openings.stop(|| self.stores.stop());
+        self.startup_tasks.stop(|| self.stores.stop());
         for group in self.running() {
             group.stop();
         }

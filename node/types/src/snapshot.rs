@@ -62,7 +62,7 @@ impl Snapshots {
     }
 
     /// The snapshot that the block of this height marks.
-    pub fn marked_by(self, height: u64) -> Option<u64> {
+    pub fn committed_by(self, height: u64) -> Option<u64> {
         height.checked_sub(self.delay()).filter(|base| self.is_at(*base))
     }
 
@@ -89,9 +89,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_is_pending_until_it_is_marked() {
+    fn a_snapshot_is_pending_until_a_block_commits_to_it() {
         let snapshots = Snapshots::every(100);
-        for (head, pending, marked, newest) in [
+        for (head, pending, committed_base, newest) in [
             (20, None, None, None),
             (100, Some(100), None, None),
             (119, Some(100), None, None),
@@ -99,8 +99,12 @@ mod tests {
             (219, Some(200), None, Some(100)),
             (221, None, None, Some(200)),
         ] {
-            let found = (snapshots.pending(head), snapshots.marked_by(head));
-            assert_eq!((found, snapshots.newest(head)), ((pending, marked), newest), "{head}");
+            let found = (snapshots.pending(head), snapshots.committed_by(head));
+            assert_eq!(
+                (found, snapshots.newest(head)),
+                ((pending, committed_base), newest),
+                "{head}"
+            );
         }
         assert_eq!([900, 1_000, 1_100].map(Snapshots::first_block), [1, 1, 101]);
     }

@@ -32,7 +32,7 @@ pub(super) enum Role {
         heard_ms: u64,
     },
     /// The node is a pre-candidate: it collects pre-votes for `term`, which it has not entered yet.
-    Canvasser {
+    PreCandidate {
         term: u64,
         support: BTreeSet<NodeId>,
     },
@@ -217,7 +217,7 @@ impl Raft {
                 }
                 self.on_follow(sender, term, unix_ms, is_current && proposed < term);
             }
-            Body::PreVote { acknowledged } => self.on_canvass(sender, term, acknowledged),
+            Body::PreVote { acknowledged } => self.on_pre_vote(sender, term, acknowledged),
             Body::PreVoteGranted => self.on_support(sender, term),
             Body::RequestVote { acknowledged } => self.on_stand(sender, term, acknowledged),
             Body::Vote { candidate } if candidate == self.me => self.on_vote(sender, term),
@@ -301,7 +301,7 @@ impl Raft {
         match self.role {
             Role::Follower { leader, .. } => Some(leader),
             Role::Leader { .. } => Some(self.me),
-            Role::Waiting | Role::Canvasser { .. } | Role::Candidate { .. } => None,
+            Role::Waiting | Role::PreCandidate { .. } | Role::Candidate { .. } => None,
         }
     }
 

@@ -58,16 +58,16 @@ impl Raft {
             // Followers that reject a proposal fall silent. If this node won again, it would have to repeat that block.
             Role::Leader { .. } if has_proposed => self.step_aside(),
             Role::Leader { .. } => self.resign(),
-            _ if may_vote => self.canvass(),
+            _ if may_vote => self.start_pre_vote(),
             _ => self.resign(),
         }
     }
 
     /// Starts a pre-vote, which asks the sealers whether they would elect this node. A partitioned node therefore does
     /// not raise its term, and deposes no leader when it returns.
-    fn canvass(&mut self) {
+    fn start_pre_vote(&mut self) {
         let term = self.term.current.max(self.term.spent).saturating_add(1);
-        self.role = Role::Canvasser {
+        self.role = Role::PreCandidate {
             term,
             support: BTreeSet::new(),
         };
@@ -83,13 +83,13 @@ impl Raft {
         self.on_support(self.me, term);
     }
 
-    pub(super) fn on_canvass(&mut self, sender: NodeId, term: u64, acknowledged: u64) {
+    pub(super) fn on_pre_vote(&mut self, sender: NodeId, term: u64, acknowledged: u64) {
         let is_led = match self.role {
             Role::Leader { .. } => true,
             Role::Follower { leader, heard_ms } => {
                 leader != sender && self.now.monotonic_ms < heard_ms + self.patience_ms() * 3 / 4
             }
-            Role::Waiting | Role::Canvasser { .. } | Role::Candidate { .. } => false,
+            Role::Waiting | Role::PreCandidate { .. } | Role::Candidate { .. } => false,
         };
         if is_led || !self.may_vote() {
             return;
@@ -116,7 +116,7 @@ impl Raft {
 
     pub(super) fn on_support(&mut self, sender: NodeId, of_term: u64) {
         let quorum = self.quorum();
-        let Role::Canvasser { term, support } = &mut self.role else {
+        let Role::PreCandidate { term, support } = &mut self.role else {
             return;
         };
         if *term != of_term || !support.insert(sender) || support.len() < quorum {

@@ -146,7 +146,7 @@ impl Raft {
                     && differences(&self.sealers, &sealers) <= 1
             }
             Role::Follower { leader, .. } => term <= self.term.current && sealers.contains(&leader),
-            Role::Waiting | Role::Canvasser { .. } | Role::Candidate { .. } => false,
+            Role::Waiting | Role::PreCandidate { .. } | Role::Candidate { .. } => false,
         };
         if !keeps_role {
             self.resign();

@@ -84,7 +84,7 @@ impl Inner {
         above: &[Arc<Layer>],
         version: u32,
     ) -> Result<(), LedgerError> {
-        layer.snapshot = self.mark(layer.height)?;
+        layer.snapshot = self.commitment(layer.height)?;
         match self.genesis.state {
             StateKind::Mpt => {
                 let source = LayeredNodes {
@@ -94,7 +94,7 @@ impl Inner {
                 (layer.state_root, layer.nodes) = trie_root(layer, &source, self.hash)?;
             }
             StateKind::Storage => {
-                let full = layer.snapshot.map(|mark| mark.state);
+                let full = layer.snapshot.map(|commitment| commitment.state);
                 layer.state_root = state_digest(self.hash, version, layer, full);
             }
         }

@@ -101,7 +101,7 @@ impl Opening<'_> {
         let seen = link.store.owner(Lane::Votes)?;
         let lineage = lineage(&binding, seen.as_ref());
         let facts = self.facts(&link, lineage)?;
-        if facts.way().inspect_err(|error| remember_fence(&link, error))? == OpenMode::Apart {
+        if facts.mode().inspect_err(|error| remember_fence(&link, error))? == OpenMode::Apart {
             return Ok(None);
         }
         // Record a restore now: the claim overwrites the owner record, which may be the only evidence of it.
@@ -111,14 +111,14 @@ impl Opening<'_> {
         let (votes, mut blocks) = link.claim(seen.as_ref(), self.unix_ms)?;
         // The former owner may have written until now, and even have moved out.
         let facts = self.facts(&link, lineage)?;
-        let way = facts.way()?;
-        if way == OpenMode::Apart {
+        let mode = facts.mode()?;
+        if mode == OpenMode::Apart {
             return Ok(None);
         }
         let epoch = votes.owner().epoch;
-        let votes = self.open_votes(&link, votes, &mut blocks, &facts, way)?;
+        let votes = self.open_votes(&link, votes, &mut blocks, &facts, mode)?;
         // Until the disk is bound, the node can go back to its own ledger and its file of votes.
-        match way {
+        match mode {
             OpenMode::Upload => upload::upload(&link, &mut blocks)?,
             OpenMode::New => upload::clear(&link, &mut blocks)?,
             OpenMode::TakeOver | OpenMode::Resume | OpenMode::Apart => {}
@@ -126,7 +126,7 @@ impl Opening<'_> {
         link.disk.remember(|binding| {
             binding.is_bound = true;
             binding.is_copying = facts.local.is_none();
-            binding.needs_upload = way == OpenMode::Upload;
+            binding.needs_upload = mode == OpenMode::Upload;
             binding.has_lost_votes = false;
             binding.epoch = epoch;
             binding.claim = std::mem::take(&mut binding.next_claim);
@@ -135,8 +135,8 @@ impl Opening<'_> {
         })?;
         self.remove_votes_file()?;
         info!(store = link.store.address(), epoch, "the database is claimed");
-        self.settle(&link, &mut blocks, &facts, way)?;
-        let is_disk_behind = way != OpenMode::Upload && way != OpenMode::New && facts.local < facts.stored;
+        self.settle(&link, &mut blocks, &facts, mode)?;
+        let is_disk_behind = mode != OpenMode::Upload && mode != OpenMode::New && facts.local < facts.stored;
         Ok(Some(Claimed {
             opening: self,
             link,
@@ -148,12 +148,12 @@ impl Opening<'_> {
 
     /// Brings the external database up to date with the disk after a successful claim. If the disk has no valid ledger,
     /// clears the disk instead.
-    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, way: OpenMode) -> Result<(), StorageError> {
+    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, mode: OpenMode) -> Result<(), StorageError> {
         if MoveState::read(&link.reader)? != MoveState::Whole {
             blocks.write(&MoveState::Whole.batch())?;
         }
         match facts.local {
-            Some(height) if way == OpenMode::Upload => {
+            Some(height) if mode == OpenMode::Upload => {
                 info!("the ledger has moved into the database; the local disk is only a copy now");
                 self.horizon()
                     .begin(&link.disk, height, read_oldest(&*self.local)?.header)
@@ -169,7 +169,7 @@ impl Opening<'_> {
                     .into_iter()
                     .try_for_each(|column| link.disk.clear(column, |_| true))?;
                 link.disk.remember(|binding| {
-                    binding.is_copying = way == OpenMode::TakeOver;
+                    binding.is_copying = mode == OpenMode::TakeOver;
                     binding.floor = 0;
                     binding.oldest = 0;
                 })
@@ -274,16 +274,16 @@ impl Opening<'_> {
         claim: Claim,
         blocks: &mut Claim,
         facts: &Facts,
-        way: OpenMode,
+        mode: OpenMode,
     ) -> Result<StoredVotes, StorageError> {
         let found = FoundVotes::read(&link.reader)?;
         let restored = self.config.restored;
         // The file stays authoritative until the disk is bound, so after an earlier crash it is imported again.
         let has_file =
-            !facts.binding.is_bound && (way == OpenMode::Upload || (way == OpenMode::New && !found.has_records()));
+            !facts.binding.is_bound && (mode == OpenMode::Upload || (mode == OpenMode::New && !found.has_records()));
         let in_file = has_file.then(|| VoteLog::open_in(self.engines.files(), self.votes_file, self.engines.cipher()));
         let in_file = in_file.transpose().map_err(file_error)?.map(|opened| opened.records);
-        let is_moving_in = way == OpenMode::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
+        let is_moving_in = mode == OpenMode::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
         if is_moving_in {
             blocks.write(&MoveState::MovingIn.batch())?;
         }
@@ -300,7 +300,7 @@ impl Opening<'_> {
             found.resume(claim)?
         };
         // A successor trusts the votes of a database in the state `Replacing`, so outdated votes must be removed first.
-        if !is_moving_in && matches!(way, OpenMode::Upload | OpenMode::New) {
+        if !is_moving_in && matches!(mode, OpenMode::Upload | OpenMode::New) {
             blocks.write(&MoveState::Replacing.batch())?;
         }
         Ok(votes)

@@ -49,7 +49,7 @@ impl Facts {
                 || (self.local > self.stored && !self.binding.needs_upload))
     }
 
-    pub(super) fn way(&self) -> Result<OpenMode, StorageError> {
+    pub(super) fn mode(&self) -> Result<OpenMode, StorageError> {
         let binding = &self.binding;
         if binding.is_bound && (binding.is_fenced || self.lineage == Lineage::Other) {
             return Err(fenced());

@@ -8,12 +8,12 @@
     reason = "`copy` runs parts of `suite` again, over a database"
 )]
 
-mod copy;
 mod encrypted;
 mod engines;
 mod ethereum_trie;
 mod migrations;
 mod pruning;
+mod store;
 mod suite;
 
 use althing_test_edition::Edition;

@@ -119,7 +119,7 @@ fn connect(
         ..
     } = env;
     let id = open.id();
-    let audience = Members::of(ledger, spec.own, spec.config.sync.allow_free_node)
+    let members = Members::of(ledger, spec.own, spec.config.sync.allow_free_node)
         .map_err(|error| io::Error::other(format!("the members of group {id}: {error}")))?;
     let account = OwnAccount::new(key, &**suite, ledger.genesis())
         .map_err(|error| io::Error::other(format!("the node's account: {error}")))?;
@@ -127,7 +127,7 @@ fn connect(
     let (jobs, jobs_rx) = Queue::unbounded(&host, TaskKind::Executor);
     let (sync, sync_rx) = Queue::bounded(&host, TaskKind::Sync);
     let (gossip, gossip_rx) = Queue::unbounded(&host, TaskKind::Gossip);
-    let group_sender = GroupSender::new(network, audience, Arc::clone(&host), Arc::clone(metrics));
+    let group_sender = GroupSender::new(network, members, Arc::clone(&host), Arc::clone(metrics));
     let forks = group_sender.listen(Module::Forks);
     // An alarm at start-up must name its group, as the log lines of the group's tasks do.
     let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);

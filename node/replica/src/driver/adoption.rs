@@ -107,7 +107,7 @@ impl Driver {
             let earlier = recorded_recoveries(&self.context.ledger)?
                 .into_iter()
                 .filter(|it| it.height < current.height);
-            self.takeover
+            self.rollback_check
                 .set_recoveries(earlier.chain([current]).map(|it| it.digest));
         }
         Ok(())

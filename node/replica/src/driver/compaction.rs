@@ -48,7 +48,7 @@ impl Driver {
         let taken = match Message::decode(payload) {
             Ok(None) => match rollback_check::Message::decode(payload) {
                 Ok(None) => return self.message(peer, payload, None),
-                Ok(Some(message)) => return self.take_mark(peer, message),
+                Ok(Some(message)) => return self.receive_vote_sequence(peer, message),
                 Err(error) => Err(malformed(error)),
             },
             Ok(Some(Message::Compact(compact))) => self.take_compact(peer, compact),

@@ -15,7 +15,7 @@ mod block_debts;
 mod compaction;
 mod heartbeat;
 mod outputs;
-mod takeover;
+mod rollback_check;
 mod timers;
 
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Settings, 
 use althing_crypto::NodeKey;
 use althing_ledger::store::Votes;
 use althing_replication::compact::{Offers, Rebuilds};
-use althing_replication::rollback_check::{Signer, Takeover};
+use althing_replication::rollback_check::{RollbackCheck, Signer};
 use althing_replication::throttle::Throttle;
 use althing_replication::{Abstention, LostVotes, PoolReport, PoolState, StartLog, WAITING_REPORTED};
 use althing_types::NodeId;
@@ -77,7 +77,7 @@ pub(crate) struct Driver {
     abstention: Abstention,
     /// Whether the consensus has voted since its last start.
     has_voted: bool,
-    takeover: Takeover,
+    rollback_check: RollbackCheck,
     /// Limits the rate at which blocks from members that are not sealers are decoded.
     blocks_of_others: Throttle<NodeId>,
     block_debts: BlockDebts,
@@ -137,7 +137,7 @@ impl Driver {
             .protocol
             .create(Arc::clone(&key), suite.hash_fn(), genesis, settings);
         let has_store = !spec.config.store.connection.is_empty();
-        let takeover = Takeover::new(Signer { key, suite, genesis }, &records, has_store);
+        let rollback_check = RollbackCheck::new(Signer { key, suite, genesis }, &records, has_store);
 
         let height = context.ledger.head().height;
         let abstention = Abstention::new(&records, height);
@@ -160,7 +160,7 @@ impl Driver {
             decided: 0,
             abstention,
             has_voted: false,
-            takeover,
+            rollback_check,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
             block_debts: BlockDebts::default(),
             offers: Offers::default(),
@@ -202,7 +202,7 @@ impl Driver {
             self.heartbeat.wake_ms(self.heartbeat_ms()),
             self.rebuilds.wake_ms(),
             self.pool_report.wake_ms(),
-            self.takeover.wake_ms(),
+            self.rollback_check.wake_ms(),
         ];
         deadlines.into_iter().flatten().min()
     }
@@ -239,7 +239,7 @@ impl Driver {
         self.timers.clear();
         self.heartbeat = Heartbeat::new(self.context.clock.monotonic_ms());
         self.pool_report.restart();
-        self.takeover.restart(abstain_through);
+        self.rollback_check.restart(abstain_through);
         self.step(Input::Start(start))?;
         let connected: Vec<NodeId> = self.peers.iter().copied().collect();
         for id in connected {
@@ -287,7 +287,7 @@ impl Driver {
             DriverEvent::Peer { id, up } => {
                 if up {
                     self.peers.insert(id);
-                    self.apply(self.takeover.connected(id))?;
+                    self.apply(self.rollback_check.connected(id))?;
                 } else {
                     self.peers.remove(&id);
                 }
@@ -401,7 +401,7 @@ impl Driver {
 
     fn step(&mut self, input: Input) -> Result<(), HaltReason> {
         let outputs = self.consensus.step(self.now(), input);
-        let outputs = self.takeover.pass(outputs, self.consensus.as_ref());
+        let outputs = self.rollback_check.pass(outputs, self.consensus.as_ref());
         self.apply(outputs)
     }
 

@@ -352,7 +352,7 @@ impl Executor {
             active_config.set_readers(readers);
         }
         if let Some(members) = next_members {
-            context.group_sender.audience().set(members);
+            context.group_sender.members().set(members);
             context.local_settings.warn_of_votes(&context.ledger, active_config);
         }
         if less_gas {

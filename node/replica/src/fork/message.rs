@@ -37,7 +37,7 @@ pub struct Certified {
 pub enum ForkMessage {
     /// A sample of the sender's block hashes in ascending order, from a height at which the two ledgers agree to one at
     /// which they differ.
-    Marks(Vec<BlockRef>),
+    BlockRefs(Vec<BlockRef>),
     /// The sender's certified block at the first height at which the two ledgers differ, offered as proof of a fork.
     Claim(Box<Certified>),
     /// The sender's own conflicting block, in reply to a valid `Claim`. It ends the exchange.
@@ -51,7 +51,7 @@ impl ForkMessage {
     /// Encodes the message as one byte for its kind, followed by the RLP of its contents.
     pub(super) fn encode(&self) -> Bytes {
         let (kind, body) = match self {
-            Self::Marks(marks) => (0, alloy_rlp::encode(marks)),
+            Self::BlockRefs(block_refs) => (0, alloy_rlp::encode(block_refs)),
             Self::Claim(block) => (1, alloy_rlp::encode(block)),
             Self::Answer(block) => (2, alloy_rlp::encode(block)),
             Self::Request(range) => (3, alloy_rlp::encode(range)),
@@ -64,17 +64,18 @@ impl ForkMessage {
         const WHAT: &str = "a message about a fork";
         bounded(WHAT, bytes, MESSAGE_BYTES_MAX)?;
         let message = match bytes.split_first() {
-            Some((0, body)) => alloy_rlp::decode_exact(body).map(Self::Marks),
+            Some((0, body)) => alloy_rlp::decode_exact(body).map(Self::BlockRefs),
             Some((1, body)) => alloy_rlp::decode_exact(body).map(Self::Claim),
             Some((2, body)) => alloy_rlp::decode_exact(body).map(Self::Answer),
             Some((3, body)) => alloy_rlp::decode_exact(body).map(Self::Request),
             _ => Err(alloy_rlp::Error::Custom("its kind is unknown")),
         };
         // Limit the number of hashes, because each costs a read of the ledger.
-        let are_usable =
-            |marks: &[BlockRef]| marks.len() as u64 <= PARTS + 1 && marks.is_sorted_by(|a, b| a.height < b.height);
+        let are_usable = |block_refs: &[BlockRef]| {
+            block_refs.len() as u64 <= PARTS + 1 && block_refs.is_sorted_by(|a, b| a.height < b.height)
+        };
         match message.map_err(|error| DecodeError::malformed(WHAT, error))? {
-            Self::Marks(marks) if !are_usable(&marks) => Err(DecodeError::malformed(
+            Self::BlockRefs(block_refs) if !are_usable(&block_refs) => Err(DecodeError::malformed(
                 WHAT,
                 "its heights are too many, or do not ascend",
             )),
@@ -91,11 +92,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_are_refused_when_too_many_or_unordered() {
+    fn block_refs_are_refused_when_too_many_or_unordered() {
         let decodes = |heights: Vec<u64>| {
             let hash = B256::ZERO;
-            let marks = heights.into_iter().map(|height| BlockRef { height, hash });
-            ForkMessage::decode(&ForkMessage::Marks(marks.collect()).encode()).is_ok()
+            let block_refs = heights.into_iter().map(|height| BlockRef { height, hash });
+            ForkMessage::decode(&ForkMessage::BlockRefs(block_refs.collect()).encode()).is_ok()
         };
         assert!(decodes((0..=PARTS).collect()));
         assert!(!decodes((0..=PARTS + 1).collect()) && !decodes(vec![2, 1]) && !decodes(vec![1, 1]));

@@ -1,6 +1,6 @@
 //! Detects a fork: two different certified blocks at one height (ADR 0055).
 //!
-//! Two nodes exchange samples of their block hashes (`Marks`) to find the first height at which their ledgers differ.
+//! Two nodes exchange samples of their block hashes (`BlockRefs`) to find the first height at which their ledgers differ.
 //! They then send each other their certified blocks at that height, so that both have the proof.
 //!
 //! ```text
@@ -56,9 +56,9 @@ pub(crate) fn tick(context: &Context) {
     let head = context.ledger.head();
     let now_ms = context.clock.monotonic_ms();
     for (peer, status) in &context.view.load().peers {
-        let is_member = context.group_sender.audience().receives(peer);
+        let is_member = context.group_sender.members().receives(peer);
         // A ledger that began with a snapshot lacks the headers before it.
-        let first = context.ledger.oldest().header.max(status.holdings.oldest.header);
+        let first = context.ledger.oldest().header.max(status.available.oldest.header);
         let last = status.height.min(head.height);
         // A member that is ahead makes the comparison itself. A non-member cannot, because it is not sent this node's
         // status.
@@ -73,7 +73,9 @@ pub(crate) fn tick(context: &Context) {
 
 fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
     match ForkMessage::decode(payload) {
-        Ok(ForkMessage::Marks(marks)) => advance(context, peer, rules::compare(&marks, |at| hash_at(context, at))),
+        Ok(ForkMessage::BlockRefs(block_refs)) => {
+            advance(context, peer, rules::compare(&block_refs, |at| hash_at(context, at)))
+        }
         Ok(ForkMessage::Claim(other)) => {
             if let Some(own) = judge(context, peer, &other) {
                 context
@@ -82,7 +84,7 @@ fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
             }
         }
         Ok(ForkMessage::Answer(other)) => drop(judge(context, peer, &other)),
-        Ok(ForkMessage::Request(range)) if context.group_sender.audience().receives(peer) => advance(
+        Ok(ForkMessage::Request(range)) if context.group_sender.members().receives(peer) => advance(
             context,
             peer,
             rules::step(range.first, range.last, |at| hash_at(context, at)),
@@ -97,12 +99,12 @@ fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
 }
 
 fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
-    let is_member = context.group_sender.audience().receives(peer);
+    let is_member = context.group_sender.members().receives(peer);
     let request = |first, last| Some(ForkMessage::Request(HeightRange { first, last }));
     let message = step.and_then(|step| match step {
-        Step::Narrow(marks) if !is_member => request(marks.first()?.height, marks.last()?.height),
+        Step::Narrow(block_refs) if !is_member => request(block_refs.first()?.height, block_refs.last()?.height),
         Step::Parted(height) if !is_member => request(height, height),
-        Step::Narrow(marks) => Some(ForkMessage::Marks(marks)),
+        Step::Narrow(block_refs) => Some(ForkMessage::BlockRefs(block_refs)),
         Step::Parted(height) => Some(ForkMessage::Claim(certified(context, height)?.into())),
     });
     if let Some(message) = message {
@@ -133,12 +135,12 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
             "{source} has another block {height}, which former sealers have certified; tell its agency"
         );
         // A member that was led onto that chain needs this block to notice it.
-        return context.group_sender.audience().receives(peer).then_some(own.block);
+        return context.group_sender.members().receives(peer).then_some(own.block);
     }
     // Once a fork has been resolved, only a member's block with the same parent counts. Otherwise each later block of
     // that fork would raise the alarm again, as would each block that an expelled sealer still signs.
     let is_direct =
-        other.header.parent_hash == own.block.header.parent_hash && context.group_sender.audience().receives(peer);
+        other.header.parent_hash == own.block.header.parent_hash && context.group_sender.members().receives(peer);
     if !is_direct && context.forks.folder.has_settled_any() {
         context.metrics.message_refused("settled_fork");
         return None;

@@ -29,19 +29,19 @@ pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B2
         distance => usize::try_from(distance.div_ceil(PARTS)).ok()?,
     };
     let heights = (agreed..differs).step_by(stride).chain([differs]);
-    let marks = heights.map(|height| hash_at(height).map(|hash| BlockRef { height, hash }));
-    marks.collect::<Option<_>>().map(Step::Narrow)
+    let block_refs = heights.map(|height| hash_at(height).map(|hash| BlockRef { height, hash }));
+    block_refs.collect::<Option<_>>().map(Step::Narrow)
 }
 
 /// Compares a peer's sampled block hashes with this node's, and returns the next search step. Returns `None` if all
 /// match or a local hash is unavailable.
-pub(super) fn compare(marks: &[BlockRef], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
+pub(super) fn compare(block_refs: &[BlockRef], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
     let mut agreed = None;
-    for mark in marks {
-        if hash_at(mark.height)? != mark.hash {
-            return step(agreed.unwrap_or(mark.height), mark.height, hash_at);
+    for block_ref in block_refs {
+        if hash_at(block_ref.height)? != block_ref.hash {
+            return step(agreed.unwrap_or(block_ref.height), block_ref.height, hash_at);
         }
-        agreed = Some(mark.height);
+        agreed = Some(block_ref.height);
     }
     None
 }
@@ -109,32 +109,35 @@ mod tests {
             let ledgers = [ledger(1, parted, head + 5), ledger(2, parted, head)];
             let mut next = step(0, head, ledgers[0]);
             let mut messages = 0;
-            while let Some(Step::Narrow(marks)) = next {
+            while let Some(Step::Narrow(block_refs)) = next {
                 messages += 1;
-                assert!(marks.len() as u64 <= PARTS + 1 && messages <= 6, "{parted} of {head}");
-                next = compare(&marks, ledgers[messages % 2]);
+                assert!(
+                    block_refs.len() as u64 <= PARTS + 1 && messages <= 6,
+                    "{parted} of {head}"
+                );
+                next = compare(&block_refs, ledgers[messages % 2]);
             }
             assert_eq!(next, Some(Step::Parted(parted)));
         }
     }
 
     #[test]
-    fn marks_lead_nowhere_unless_one_differs() {
+    fn block_refs_lead_nowhere_unless_one_differs() {
         let own = ledger(1, 5, 9);
-        let marks = |heights: &[u64], of: &dyn Fn(u64) -> Option<B256>| -> Vec<BlockRef> {
-            let mark = |&height| BlockRef {
+        let block_refs = |heights: &[u64], of: &dyn Fn(u64) -> Option<B256>| -> Vec<BlockRef> {
+            let block_ref = |&height| BlockRef {
                 height,
                 hash: of(height).unwrap(),
             };
-            heights.iter().map(mark).collect()
+            heights.iter().map(block_ref).collect()
         };
         let other = ledger(2, 5, u64::MAX);
-        for marks in [vec![], marks(&[0, 9], &own), marks(&[0, u64::MAX], &other)] {
-            assert_eq!(compare(&marks, own), None, "{marks:?}");
+        for block_refs in [vec![], block_refs(&[0, 9], &own), block_refs(&[0, u64::MAX], &other)] {
+            assert_eq!(compare(&block_refs, own), None, "{block_refs:?}");
         }
         assert_eq!(step(0, 0, own), None);
         // A ledger from a snapshot may have no block on which the two agree.
-        assert_eq!(compare(&marks(&[7, 9], &other), own), Some(Step::Parted(7)));
+        assert_eq!(compare(&block_refs(&[7, 9], &other), own), Some(Step::Parted(7)));
     }
 
     /// Four keys, in the order of their nodeIDs.

@@ -21,7 +21,7 @@ pub(crate) struct Builder<'a> {
     origin: &'a Ledger,
     staging: Staging,
     sealer_history: &'a SealerHistory,
-    mark: SnapshotCommitment,
+    commitment: SnapshotCommitment,
     /// The height of the snapshot.
     pub(crate) height: u64,
     /// The cursor over the blocks that still have to be verified and stored, newest first.
@@ -33,13 +33,13 @@ pub(crate) struct Builder<'a> {
 
 impl<'a> Builder<'a> {
     /// Starts to build a ledger in `storage`. `origin` is an existing ledger of this node and group, which provides
-    /// block 0. The caller must have verified the commitment `mark`. The new ledger gets the blocks in `heights`, the
+    /// block 0. The caller must have verified the commitment `commitment`. The new ledger gets the blocks in `heights`, the
     /// last of which is the snapshot's block.
     pub(crate) fn new(
         origin: &'a Ledger,
         storage: Arc<dyn Storage>,
         sealer_history: &'a SealerHistory,
-        mark: SnapshotCommitment,
+        commitment: SnapshotCommitment,
         heights: std::ops::RangeInclusive<u64>,
     ) -> Self {
         let (first, height) = heights.into_inner();
@@ -47,11 +47,11 @@ impl<'a> Builder<'a> {
             origin,
             staging: Staging::new(origin.clone(), storage, height),
             sealer_history,
-            mark,
+            commitment,
             height,
             descent: Descent {
                 height,
-                hash: mark.block,
+                hash: commitment.block,
                 first,
                 uses_all_cores: true,
             },
@@ -61,7 +61,7 @@ impl<'a> Builder<'a> {
 
     /// Checks the concatenated hashes of all state chunks, `joined`, against the snapshot's certified state hash.
     pub(crate) fn check_chunk_hashes(&self, joined: &[u8]) -> Result<(), JoinError> {
-        if self.origin.suite().hash_fn()(joined) == self.mark.state {
+        if self.origin.suite().hash_fn()(joined) == self.commitment.state {
             return Ok(());
         }
         Err(JoinError::refused(format!(
@@ -117,7 +117,7 @@ impl<'a> Builder<'a> {
         if self.staging.needs_trie() && !self.staging.build_trie(scratch, stopped)? {
             return Err(JoinError::Stopped);
         }
-        Ok(self.staging.finish(self.mark.state, &sets, self.descent.first)?)
+        Ok(self.staging.finish(self.commitment.state, &sets, self.descent.first)?)
     }
 
     /// Returns the history of sealer sets to store in the new ledger, ending with the set for the block after the

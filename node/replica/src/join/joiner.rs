@@ -140,17 +140,17 @@ impl Joiner<'_> {
         let genesis = &self.spec.genesis;
         let first_block = *self.source.heights().start();
         let (oldest, newest) = self.source.states().into_inner();
-        let marked = genesis.snapshots().newest(last).unwrap_or(0);
+        let committed_base = genesis.snapshots().newest(last).unwrap_or(0);
         let base = match self.scope {
             Scope::AllStates if first_block == 1 => 0,
-            Scope::Recent | Scope::AllBlocks | Scope::AllStates => marked.min(newest),
+            Scope::Recent | Scope::AllBlocks | Scope::AllStates => committed_base.min(newest),
             Scope::Audit => {
                 let lowest = if first_block > 1 {
                     oldest.max(first_block.saturating_add(althing_types::BLOCK_LIMIT_BLOCKS - 1))
                 } else {
                     oldest
                 };
-                lowest.min(marked).next_multiple_of(genesis.snapshot_interval)
+                lowest.min(committed_base).next_multiple_of(genesis.snapshot_interval)
             }
         };
         if base >= oldest && Snapshots::first_block(base) >= first_block {
@@ -275,18 +275,18 @@ impl Joiner<'_> {
     }
 
     fn load_snapshot(&self, base: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<(), JoinError> {
-        let marked_at = base + self.spec.genesis.snapshots().delay();
+        let commitment_height = base + self.spec.genesis.snapshots().delay();
         let mut sealer_history = SealerHistory::new(self.trust(), self.spec.genesis.sealers.clone());
         for encoded in self.source.changes()? {
             let change: Change = alloy_rlp::decode_exact(encoded).map_err(JoinError::refused)?;
-            if change.block.header.number > marked_at {
+            if change.block.header.number > commitment_height {
                 break;
             }
             sealer_history.follow(&change)?;
         }
-        let Block { header, section, .. } = self.block(marked_at)?;
-        let certificate = self.source.block(marked_at)?.certificate;
-        let mark = sealer_history.check_offer(
+        let Block { header, section, .. } = self.block(commitment_height)?;
+        let certificate = self.source.block(commitment_height)?.certificate;
+        let commitment = sealer_history.check_offer(
             &Certified {
                 header,
                 section,
@@ -300,7 +300,7 @@ impl Joiner<'_> {
             Scope::AllBlocks | Scope::AllStates | Scope::Audit => *self.source.heights().start(),
         };
         let origin = self.open(Arc::new(InMemory::new()))?;
-        let mut builder = Builder::new(&origin, target, &sealer_history, mark, first..=base);
+        let mut builder = Builder::new(&origin, target, &sealer_history, commitment, first..=base);
         let bytes = self.load_chunks(&builder)?;
         self.load_values(&builder, bytes)?;
         let mut blocks = Vec::new();

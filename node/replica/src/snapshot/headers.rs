@@ -35,7 +35,7 @@ pub(super) async fn ancestor(fetch: &mut Fetch, height: u64) -> Result<Option<B2
         let Some(item @ Item::Headers { last, block, .. }) = wanted else {
             return Ok(context.trusted.lock().ancestors.hash(height));
         };
-        let suits = |status: &Status| (status.holdings.oldest.header..=status.height).contains(&last);
+        let suits = |status: &Status| (status.available.oldest.header..=status.height).contains(&last);
         if fetch.peers(suits).is_empty() {
             return Err(Break::Stalled(format!(
                 "no connected member has block {last}; either its holders are down, or the checkpoint is wrong, or the block is lost \

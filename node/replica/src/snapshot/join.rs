@@ -110,7 +110,7 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
     let context = Arc::clone(&fetch.context);
     let began = fetch.context.clock.monotonic();
     let height = choice
-        .marked_at
+        .commitment_height
         .saturating_sub(context.ledger.genesis().snapshots().delay());
     info!(height, "this node joins from the snapshot of block {height}");
     let storage = folders.staging().map_err(on_disk)?;
@@ -118,7 +118,7 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
         &context.ledger,
         storage,
         &choice.sealer_history,
-        choice.mark,
+        choice.commitment,
         Snapshots::first_block(height)..=height,
     );
     let join = Join {
@@ -156,8 +156,8 @@ impl Join<'_> {
 
     fn has_state(&self) -> impl Fn(&Status) -> bool + use<> {
         let height = self.height;
-        let marked_at = self.choice.marked_at;
-        move |status| status.height >= marked_at && status.holdings.oldest.state <= height
+        let commitment_height = self.choice.commitment_height;
+        move |status| status.height >= commitment_height && status.available.oldest.state <= height
     }
 
     async fn hashes(&self, fetch: &mut Fetch, builder: &Builder<'_>) -> Result<Vec<B256>, Break> {
@@ -165,7 +165,7 @@ impl Join<'_> {
         let mut hashes = Vec::new();
         fetch.downloads.want(Item::Hashes {
             height: self.height,
-            block: self.choice.mark.block,
+            block: self.choice.commitment.block,
         });
         fetch
             .all(self.has_state(), |_, _, bytes| {
@@ -185,7 +185,7 @@ impl Join<'_> {
             fetch.downloads.want(Item::Chunks {
                 height,
                 first,
-                block: self.choice.mark.block,
+                block: self.choice.commitment.block,
             });
         }
         fetch
@@ -260,7 +260,7 @@ impl Join<'_> {
     async fn blocks(&self, fetch: &mut Fetch, builder: &mut Builder<'_>) -> Result<(), Break> {
         let first = builder.descent.first;
         let has_state = self.has_state();
-        let suits = |status: &Status| has_state(status) && status.holdings.oldest.receipt <= first;
+        let suits = |status: &Status| has_state(status) && status.available.oldest.receipt <= first;
         while !builder.descent.is_done() {
             let last = builder.descent.height;
             self.say(format_args!("it lacks {} of the last blocks", last + 1 - first));

@@ -37,7 +37,7 @@ async fn descend(fetch: &mut Fetch) -> Result<bool, Break> {
         info!("the blocks from before the snapshot are fetched");
         return Ok(false);
     };
-    let has_it = |status: &Status| status.has_block(last) && status.holdings.oldest.receipt <= last;
+    let has_it = |status: &Status| status.has_block(last) && status.available.oldest.receipt <= last;
     if context.view.load().syncing || fetch.peers(has_it).is_empty() {
         return fetch.pause(IDLE_MS).await.map(|()| true);
     }

@@ -167,7 +167,7 @@ impl Server {
         match item {
             // A former member offers nothing: its snapshot is valid but old, and the blocks after it may have been
             // pruned.
-            Item::Offer { .. } if !self.context.group_sender.audience().includes_own() => Ok(None),
+            Item::Offer { .. } if !self.context.group_sender.members().includes_own() => Ok(None),
             Item::Offer { .. } => match self.newest() {
                 Some(base) => {
                     self.visit(peer, base, now_ms);
@@ -244,8 +244,8 @@ fn is_served(ledger: &Ledger, base: u64, unix_ms: u64) -> bool {
 /// Returns whether the snapshot at height `base` is recent enough to serve: its successor is not certified yet, or was
 /// certified less than `OUTDATED_MS` ago. `time_of` returns a block's timestamp, or `None` above the head.
 fn is_recent(interval: u64, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
-    let next_mark = base + interval + Snapshots::every(interval).delay();
-    time_of(next_mark).is_none_or(|marked_ms| unix_ms.saturating_sub(marked_ms) < OUTDATED_MS)
+    let next_commitment = base + interval + Snapshots::every(interval).delay();
+    time_of(next_commitment).is_none_or(|committed_ms| unix_ms.saturating_sub(committed_ms) < OUTDATED_MS)
 }
 
 #[cfg(test)]
@@ -253,7 +253,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_is_served_until_a_day_after_the_next_mark() {
+    fn a_snapshot_is_served_until_a_day_after_the_next_commitment() {
         let served = |unix_ms| [100, 200].map(|base| is_recent(100, base, unix_ms, |at| (at <= 319).then_some(at)));
         assert_eq!(served(219 + OUTDATED_MS), [true, true]);
         assert_eq!(served(220 + OUTDATED_MS), [false, true]);

@@ -28,9 +28,9 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     failed.extend(more);
     let mut choice = None;
     for offered in choices {
-        if ancestor(fetch, offered.marked_at)
+        if ancestor(fetch, offered.commitment_height)
             .await?
-            .is_none_or(|hash| hash == offered.marked_in)
+            .is_none_or(|hash| hash == offered.commitment_block)
         {
             choice = Some(offered);
             break;

@@ -23,14 +23,14 @@ impl SyncHost for Context {
         let voted = self.voted.load(Ordering::Relaxed);
         let halted = self.halt.reason().is_some();
         Local {
-            holdings: self.holdings(),
+            available: self.available(),
             is_below_checkpoint: self.awaited_checkpoint().is_some(),
             ..Local::new(head, stored.next_sealers.clone(), voted, &self.consensus.load(), halted)
         }
     }
 
     fn is_member(&self, peer: &NodeId) -> bool {
-        self.group_sender.audience().receives(peer)
+        self.group_sender.members().receives(peer)
     }
 
     fn was_member(&self, peer: &NodeId, height: u64) -> bool {
@@ -45,7 +45,7 @@ impl SyncHost for Context {
     }
 
     fn receives_status(&self, peer: &NodeId) -> bool {
-        self.group_sender.audience().receives_status(peer)
+        self.group_sender.members().receives_status(peer)
     }
 
     fn connected(&self) -> Vec<NodeId> {

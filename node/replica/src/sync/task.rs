@@ -101,7 +101,7 @@ impl SyncTask {
     /// Reserves connection slots for the group's members if they may have changed. Comparing pointers is enough,
     /// because each block that changes the governance state stores a new member set.
     fn reserve_connections(&mut self) {
-        let members = self.context.group_sender.audience().members();
+        let members = self.context.group_sender.members().ids();
         if !self.reserved.as_ref().is_some_and(|it| Arc::ptr_eq(it, &members)) {
             self.context.group_sender.reserve_connections(&self.sealers());
             self.reserved = Some(members);

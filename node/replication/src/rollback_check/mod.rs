@@ -44,7 +44,7 @@ pub struct Signer {
 /// What the host must do after the rollback check has handled a peer's message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Reaction {
-    /// Carry out these outputs directly, as if [`Takeover::pass`] had returned them.
+    /// Carry out these outputs directly, as if [`RollbackCheck::pass`] had returned them.
     Outputs(Vec<Output>),
     /// The peer has proved that votes are missing from the vote log. The host must call [`Abstention::lost`] and
     /// restart the consensus, as after [`Abstention::cited`].
@@ -65,7 +65,7 @@ struct Comparison {
 /// The state machine of the rollback check. It announces this node's vote sequence, remembers those of other sealers,
 /// and holds back votes after a start until peers have had the chance to show that some were lost.
 #[derive(Debug)]
-pub struct Takeover {
+pub struct RollbackCheck {
     signer: Signer,
     own: NodeId,
     has_store: bool,
@@ -75,10 +75,10 @@ pub struct Takeover {
     /// them are no longer binding.
     superseded: Vec<B256>,
     /// The newest vote sequence in the vote log.
-    mark: VoteSequence,
+    sequence: VoteSequence,
     /// The id of the write that stores the newest vote sequence; `None` if it was written before the consensus last
     /// started.
-    mark_id: Option<PersistId>,
+    sequence_id: Option<PersistId>,
     is_announced: bool,
     abstains_through: u64,
     comparison: Option<Comparison>,
@@ -90,7 +90,7 @@ pub struct Takeover {
     seen: BTreeMap<NodeId, SignedVoteSequence>,
 }
 
-impl Takeover {
+impl RollbackCheck {
     /// Creates the rollback check for a node that starts with this vote log. Without an external database
     /// (`has_store`), the node only remembers the vote sequences of others.
     pub fn new(signer: Signer, log: &[Record], has_store: bool) -> Self {
@@ -101,8 +101,8 @@ impl Takeover {
             has_store,
             recovery: B256::ZERO,
             superseded: Vec::new(),
-            mark: Record::mark(log),
-            mark_id: None,
+            sequence: Record::sequence(log),
+            sequence_id: None,
             is_announced: true,
             abstains_through: Record::abstention(log).unwrap_or(u64::MAX),
             comparison: compares.then(|| Comparison {
@@ -130,7 +130,7 @@ impl Takeover {
     /// [`althing_consensus::Start::abstain_through`]; an open-ended abstention makes the check unnecessary and ends it.
     pub fn restart(&mut self, abstain_through: Option<u64>) {
         self.abstains_through = abstain_through.unwrap_or(self.abstains_through);
-        self.mark_id = None;
+        self.sequence_id = None;
         if abstain_through == Some(u64::MAX) {
             (self.comparison, self.answered) = (None, None);
         } else if let Some(comparison) = &mut self.comparison {
@@ -156,53 +156,53 @@ impl Takeover {
         if !self.has_store {
             return outputs;
         }
-        let mut marked = Vec::with_capacity(outputs.len());
+        let mut sequenced = Vec::with_capacity(outputs.len());
         for output in outputs {
             match output {
                 // The vote sequence precedes the vote both in the log and on the network, so that no vote survives or
                 // arrives without it.
                 Output::Persist { id, height, .. } if height != u64::MAX => {
                     let is_lasting = height == Record::LASTING;
-                    marked.push(self.raise(id, if is_lasting { core.status().height } else { height }));
+                    sequenced.push(self.raise(id, if is_lasting { core.status().height } else { height }));
                 }
                 Output::Send { after: Some(_), .. } if !self.is_announced => {
                     self.is_announced = true;
-                    marked.push(self.announcement(To::All));
+                    sequenced.push(self.announcement(To::All));
                 }
                 _ => {}
             }
-            marked.push(output);
+            sequenced.push(output);
         }
-        marked
+        sequenced
     }
 
     fn raise(&mut self, id: PersistId, height: u64) -> Output {
-        self.mark = VoteSequence {
-            height: self.mark.height.max(height),
-            count: self.mark.count + 1,
+        self.sequence = VoteSequence {
+            height: self.sequence.height.max(height),
+            count: self.sequence.count + 1,
         };
-        (self.mark_id, self.is_announced) = (Some(id), false);
+        (self.sequence_id, self.is_announced) = (Some(id), false);
         Output::Persist {
             id,
-            height: Record::MARKED,
-            record: Record::Marked(self.mark).encode(),
+            height: Record::SEQUENCE,
+            record: Record::Sequence(self.sequence).encode(),
         }
     }
 
     fn announcement(&self, to: To) -> Output {
         let signed = SignedVoteSequence {
-            mark: self.mark,
+            sequence: self.sequence,
             recovery: self.recovery,
             signature: self
                 .signer
                 .key
-                .sign(&digest(&self.signer, self.recovery, self.mark))
+                .sign(&digest(&self.signer, self.recovery, self.sequence))
                 .into(),
         };
         Output::Send {
             to,
             message: Message::VoteSequence(signed).encode(),
-            after: self.mark_id,
+            after: self.sequence_id,
         }
     }
 
@@ -213,7 +213,7 @@ impl Takeover {
     /// announcement replaces the value that the peer holds.
     pub fn connected(&self, peer: NodeId) -> Vec<Output> {
         let asks = self.answered.as_ref().is_some_and(|it| !it.contains(&peer));
-        let tells = self.has_store && !self.is_comparing() && self.mark != VoteSequence::default();
+        let tells = self.has_store && !self.is_comparing() && self.sequence != VoteSequence::default();
         let ask = asks.then(|| send(peer, &Message::Ask));
         ask.into_iter()
             .chain(tells.then(|| self.announcement(To::One(peer))))
@@ -238,8 +238,8 @@ impl Takeover {
                 // A vote sequence under an unknown recovery counts, because the database may have been restored to a
                 // time before that recovery.
                 let is_missing = |it: &SignedVoteSequence| {
-                    it.mark > self.mark
-                        && it.mark.height > self.abstains_through
+                    it.sequence > self.sequence
+                        && it.sequence.height > self.abstains_through
                         && !self.superseded.contains(&it.recovery)
                 };
                 match shown.filter(|it| is_first && is_missing(it)) {
@@ -252,16 +252,16 @@ impl Takeover {
 
     fn judge(&self, signed: &SignedVoteSequence) -> Reaction {
         let SignedVoteSequence {
-            mark,
+            sequence,
             recovery,
             signature,
         } = signed;
         let suite = &self.signer.suite;
-        let digest = digest(&self.signer, *recovery, *mark);
+        let digest = digest(&self.signer, *recovery, *sequence);
         match suite.verify_node(self.own.as_bytes(), &digest, signature.as_slice()) {
             Ok(()) => Reaction::Lost(LostVotes {
-                height: mark.height,
-                known: self.mark.height,
+                height: sequence.height,
+                known: self.sequence.height,
             }),
             Err(_) => Reaction::Forged,
         }

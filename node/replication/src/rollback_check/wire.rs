@@ -8,7 +8,7 @@ use althing_types::{B256, Bytes, DecodeError};
 
 use super::Signer;
 
-const MARK: u8 = 0x14;
+const SEQUENCE: u8 = 0x14;
 const ASK: u8 = 0x15;
 const SEEN: u8 = 0x16;
 /// The domain separator that distinguishes a vote sequence from everything else that a node's key signs.
@@ -18,7 +18,7 @@ const DOMAIN: &[u8] = b"althing/mark/v1";
 /// restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct SignedVoteSequence {
-    pub mark: VoteSequence,
+    pub sequence: VoteSequence,
     /// The digest of the recovery under which the node votes; zero if the group was never recovered.
     pub recovery: B256,
     pub signature: B512,
@@ -37,12 +37,12 @@ pub enum Message {
 impl Message {
     /// Encodes the message as a kind byte, followed by the RLP of its vote sequence if it has one.
     pub fn encode(&self) -> Bytes {
-        let (kind, mark) = match self {
-            Self::VoteSequence(mark) => (MARK, Some(mark)),
+        let (kind, sequence) = match self {
+            Self::VoteSequence(sequence) => (SEQUENCE, Some(sequence)),
             Self::Ask => (ASK, None),
-            Self::Seen(mark) => (SEEN, mark.as_ref()),
+            Self::Seen(sequence) => (SEEN, sequence.as_ref()),
         };
-        let body = mark.map(alloy_rlp::encode).unwrap_or_default();
+        let body = sequence.map(alloy_rlp::encode).unwrap_or_default();
         [&[kind], &body[..]].concat().into()
     }
 
@@ -50,13 +50,13 @@ impl Message {
     /// if the body is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, DecodeError> {
         const WHAT: &str = "a message about a vote sequence";
-        let mark = |body: &[u8]| alloy_rlp::decode_exact(body).map_err(|error| DecodeError::malformed(WHAT, error));
+        let sequence = |body: &[u8]| alloy_rlp::decode_exact(body).map_err(|error| DecodeError::malformed(WHAT, error));
         Ok(Some(match bytes {
-            [MARK, body @ ..] => Self::VoteSequence(mark(body)?),
+            [SEQUENCE, body @ ..] => Self::VoteSequence(sequence(body)?),
             [ASK] => Self::Ask,
             [ASK, ..] => return Err(DecodeError::malformed(WHAT, "bytes follow a question")),
             [SEEN] => Self::Seen(None),
-            [SEEN, body @ ..] => Self::Seen(Some(mark(body)?)),
+            [SEEN, body @ ..] => Self::Seen(Some(sequence(body)?)),
             _ => return Ok(None),
         }))
     }
@@ -74,16 +74,16 @@ mod tests {
 
     #[test]
     fn messages_read_back_and_refuse_trailing_bytes() {
-        let mark = SignedVoteSequence {
-            mark: VoteSequence { height: 7, count: 19 },
+        let sequence = SignedVoteSequence {
+            sequence: VoteSequence { height: 7, count: 19 },
             recovery: B256::repeat_byte(2),
             signature: B512::repeat_byte(3),
         };
         for message in [
-            Message::VoteSequence(mark),
+            Message::VoteSequence(sequence),
             Message::Ask,
             Message::Seen(None),
-            Message::Seen(Some(mark)),
+            Message::Seen(Some(sequence)),
         ] {
             let bytes = message.encode();
             assert_eq!(Message::decode(&bytes), Ok(Some(message)));

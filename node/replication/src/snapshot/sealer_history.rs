@@ -59,7 +59,7 @@ impl SealerHistory {
     /// to `base`.
     pub fn check_offer(&self, offer: &Certified, base: u64) -> Result<SnapshotCommitment, Unproven> {
         self.check(offer)?;
-        let mark = offer
+        let commitment = offer
             .section
             .snapshot
             .ok_or_else(|| lie("its offer has no snapshot commitment"))?;
@@ -69,10 +69,11 @@ impl SealerHistory {
             .filter(|set| set.first <= base)
             .map(|set| (set.first, &set.sealers));
         // Former sealers could otherwise invent a past that ends with the true sealers.
-        if sealer_history_hash([(1, &self.initial)].into_iter().chain(sets), self.trust.hash_fn()) != mark.sealers {
+        if sealer_history_hash([(1, &self.initial)].into_iter().chain(sets), self.trust.hash_fn()) != commitment.sealers
+        {
             return Err(lie("its changes of sealers are not those that its snapshot names"));
         }
-        Ok(mark)
+        Ok(commitment)
     }
 
     /// Returns the first height of the latest sealer set, or 0 if the sealers never changed.
@@ -260,11 +261,11 @@ pub struct Choice {
     pub peer: NodeId,
     pub sealer_history: SealerHistory,
     /// The height of the block that contains the snapshot's commitment.
-    pub marked_at: u64,
+    pub commitment_height: u64,
     /// The hash of the block that contains the snapshot's commitment. Below the checkpoint, the caller must still
     /// compare it with the checkpoint's ancestor.
-    pub marked_in: B256,
-    pub mark: SnapshotCommitment,
+    pub commitment_block: B256,
+    pub commitment: SnapshotCommitment,
 }
 
 type Failed = Vec<(NodeId, Unproven)>;
@@ -305,19 +306,19 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
     } in candidates
     {
         let Some(offer) = offer else { continue };
-        let marked_at = offer.header.number;
-        let is_above_checkpoint = marked_at > sealer_history.trust.height();
+        let commitment_height = offer.header.number;
+        let is_above_checkpoint = commitment_height > sealer_history.trust.height();
         let judged = fullest
             .filter(|_| is_above_checkpoint)
             .map_or(Ok(()), |it| it.sealer_history.check(offer));
         let base = snapshots
-            .marked_by(marked_at)
+            .committed_by(commitment_height)
             .ok_or_else(|| lie("its offer has no snapshot commitment"));
-        let mark = match base
+        let commitment = match base
             .and_then(|base| sealer_history.check_offer(offer, base))
-            .and_then(|mark| judged.map(|()| mark))
+            .and_then(|commitment| judged.map(|()| commitment))
         {
-            Ok(mark) => mark,
+            Ok(commitment) => commitment,
             Err(why) => {
                 failed.push((*peer, why));
                 continue;
@@ -325,19 +326,19 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
         };
         if let Some(other) = choices
             .iter()
-            .find(|it| is_above_checkpoint && it.marked_at == marked_at && it.mark != mark)
+            .find(|it| is_above_checkpoint && it.commitment_height == commitment_height && it.commitment != commitment)
         {
             return Err(Box::new([*peer, other.peer]));
         }
-        let marked_in = header_hash(&offer.header, sealer_history.trust.hash_fn());
+        let commitment_block = header_hash(&offer.header, sealer_history.trust.hash_fn());
         choices.push(Choice {
             peer: *peer,
             sealer_history: sealer_history.clone(),
-            marked_at,
-            marked_in,
-            mark,
+            commitment_height,
+            commitment_block,
+            commitment,
         });
     }
-    choices.sort_by_key(|choice| std::cmp::Reverse(choice.marked_at));
+    choices.sort_by_key(|choice| std::cmp::Reverse(choice.commitment_height));
     Ok((choices, failed))
 }

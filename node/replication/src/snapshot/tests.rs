@@ -171,7 +171,7 @@ fn newer_snapshot_of_a_former_sealer_is_refused_and_named() {
     let member = candidate(2, &[handover(5, 1, 2)], 120, 2);
     let former = candidate(1, &[], 220, 1);
     let (choice, failed) = choose(&[former.clone(), member, former]).unwrap();
-    assert_eq!(choice.unwrap().marked_at, 120);
+    assert_eq!(choice.unwrap().commitment_height, 120);
     assert!(matches!(&failed[..], [(peer, Unproven::False(_)), _] if *peer == node(1)));
 }
 

@@ -29,7 +29,7 @@ pub struct Local {
     /// Whether the ledger ends below the node's checkpoint, so that its sealers may be former ones. [`Local::new`] assumes that it does not.
     pub is_below_checkpoint: bool,
     /// The range of history that this node still stores. [`Local::new`] assumes that nothing is pruned.
-    pub holdings: AvailableRange,
+    pub available: AvailableRange,
 }
 
 impl Local {
@@ -45,7 +45,7 @@ impl Local {
             hears_quorum: consensus.quorum_connected() && !halted,
             halted,
             is_below_checkpoint: false,
-            holdings: AvailableRange::default(),
+            available: AvailableRange::default(),
         }
     }
 

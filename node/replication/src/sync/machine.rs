@@ -217,7 +217,7 @@ impl BlockSync {
             } else {
                 local.abstaining_through.unwrap_or(0)
             },
-            holdings: local.holdings,
+            available: local.available,
             distance: distance.filter(|_| !is_behind && !local.halted),
         }
     }

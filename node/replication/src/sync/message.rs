@@ -27,7 +27,7 @@ pub struct Status {
     /// The last height at which the sender does not vote; 0 if it does not abstain. It is `u64::MAX` while that height
     /// is undetermined, or while the sender's ledger is below its checkpoint.
     pub abstains_through: u64,
-    pub holdings: AvailableRange,
+    pub available: AvailableRange,
     /// The number of hops from the sender to a quorum of sealers: 1 if it is connected to one, and otherwise, for an
     /// observer, one more than its uplink's. It is `None` if the sender is cut off, behind or halted.
     pub distance: Option<u8>,
@@ -36,7 +36,7 @@ pub struct Status {
 impl Status {
     /// Returns whether the announcing node can serve the block at `height`.
     pub const fn has_block(&self, height: u64) -> bool {
-        self.holdings.oldest.body <= height && height <= self.height
+        self.available.oldest.body <= height && height <= self.height
     }
 }
 
@@ -150,7 +150,7 @@ mod tests {
             begun: true,
             unix_ms: 5,
             abstains_through: 9,
-            holdings: AvailableRange::default(),
+            available: AvailableRange::default(),
             distance: Some(1),
         }));
         check(SyncMessage::Request(Request { from: 1, count: 32 }));

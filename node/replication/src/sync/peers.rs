@@ -254,7 +254,7 @@ mod tests {
             begun,
             unix_ms: 0,
             abstains_through: 0,
-            holdings: Default::default(),
+            available: Default::default(),
             distance: None,
         }
     }

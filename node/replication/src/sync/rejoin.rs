@@ -177,7 +177,7 @@ mod tests {
                 abstaining_through: Some(u64::MAX),
                 hears_quorum: true,
                 halted: false,
-                holdings: Default::default(),
+                available: Default::default(),
             };
             Self {
                 rejoin: Rejoin::new(node(1), fault_model),
@@ -194,7 +194,7 @@ mod tests {
                 begun,
                 unix_ms: 0,
                 abstains_through: 0,
-                holdings: Default::default(),
+                available: Default::default(),
                 distance: None,
             };
             self.statuses.extend(peers.iter().map(|peer| (node(*peer), status)));

@@ -86,7 +86,7 @@ pub struct ConsensusStatus {
     pub sealers: Vec<NodeId>,
     /// How many sealers this node is connected to, without itself.
     pub connected: u64,
-    pub pulse: SyntheticViews,
+    pub synthetic_views: SyntheticViews,
 }
 
 /// The numbers that FISCO's methods show as views: seconds since 1970 for a node that works in a group that could make a block, and

@@ -24,7 +24,7 @@ pub(super) fn pbft_view(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let status = group.consensus_status();
     match (group.info().consensus, status.view) {
-        (ConsensusKind::Pbft | ConsensusKind::Aura, Some(_)) => call.answer(&Quantity(status.pulse.own)),
+        (ConsensusKind::Pbft | ConsensusKind::Aura, Some(_)) => call.answer(&Quantity(status.synthetic_views.own)),
         _ => Err(error::no_view()),
     }
 }
@@ -34,7 +34,7 @@ pub(super) fn consensus(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let status = group.consensus_status();
     let views: Vec<Value> = status
-        .pulse
+        .synthetic_views
         .sealers
         .iter()
         .map(|(node, view)| json!({"nodeId": node, "view": view}))
@@ -84,8 +84,8 @@ fn own_status(group: &dyn GroupBackend, status: &ConsensusStatus) -> Map<String,
         );
     }
     if let Some(view) = status.view {
-        set("currentView", json!(status.pulse.own));
-        set("toView", json!(status.pulse.own));
+        set("currentView", json!(status.synthetic_views.own));
+        set("toView", json!(status.synthetic_views.own));
         set("consensusView", json!(view));
     }
     object

@@ -27,13 +27,13 @@ impl Cluster {
     /// Whether an honest node runs with a ledger that a join can verify, which one from a snapshot is only with the block that marks it.
     fn is_source(&self, n: usize) -> bool {
         let node = &self.nodes[n];
-        let is_marked =
+        let has_commitment =
             |ledger: &Ledger| ledger.genesis().snapshots().newest(node.height()).unwrap_or(0) >= ledger.oldest().state;
         self.trusted_head(n).is_some()
             && node.successor.is_none()
             && node
                 .replica()
-                .is_some_and(|it| it.halted().is_none() && is_marked(it.ledger()))
+                .is_some_and(|it| it.halted().is_none() && has_commitment(it.ledger()))
     }
 
     fn runs_on_database(&self, n: usize) -> bool {

@@ -59,13 +59,13 @@ fn dead_sealer_does_not_block_a_takeover() {
 }
 
 #[test]
-fn forged_mark_stops_no_node() {
+fn forged_vote_sequence_stops_no_node() {
     let mut scenario = running(Pbft, 4);
     scenario.stop(3);
     scenario.stop(2);
     scenario.start(2);
     let forged = SignedVoteSequence {
-        mark: VoteSequence { height: 9, count: 99 },
+        sequence: VoteSequence { height: 9, count: 99 },
         recovery: B256::ZERO,
         signature: B512::repeat_byte(1),
     };
@@ -141,7 +141,7 @@ fn store_that_lost_votes_within_a_height_votes_only_once() {
 }
 
 #[test]
-fn mark_from_an_abandoned_branch_causes_no_abstention() {
+fn vote_sequence_from_an_abandoned_branch_causes_no_abstention() {
     let mut scenario = running(Pbft, 2);
     let backup = scenario.back_up(0);
     (0..5).for_each(|_| assert!(goes_on(&mut scenario, 0, 1_000)));

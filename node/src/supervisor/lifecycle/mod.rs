@@ -31,12 +31,12 @@ use tracing::info;
 pub(crate) use self::record::{RequestedState, StateFile};
 use crate::group::{Group, wait_closed};
 use crate::os::one_line::one_line;
-use crate::supervisor::starter::Supervisor;
+use crate::supervisor::Supervisor;
 
 /// Implements the administrative RPC methods for groups.
 #[derive(Debug)]
 pub(crate) struct GroupLifecycles {
-    starter: Arc<Supervisor>,
+    supervisor: Arc<Supervisor>,
     /// Stopped groups whose ledger is still in use.
     closing: Mutex<BTreeMap<GroupId, Weak<Group>>>,
 }
@@ -44,29 +44,29 @@ pub(crate) struct GroupLifecycles {
 type Step<T> = Result<T, LifecycleAnswer>;
 
 impl GroupLifecycles {
-    pub(crate) fn new(starter: Arc<Supervisor>) -> Self {
+    pub(crate) fn new(supervisor: Arc<Supervisor>) -> Self {
         Self {
-            starter,
+            supervisor,
             closing: Mutex::default(),
         }
     }
 
     fn state_of(&self, id: GroupId) -> (Lifecycle, Option<String>) {
-        let starter = &self.starter;
+        let supervisor = &self.supervisor;
         if self.is_closing(id) {
             let why = "it ends after its last block and the requests under way";
             return (Lifecycle::Stopping, Some(why.to_owned()));
         }
-        if let Some(group) = starter.groups.get(id) {
+        if let Some(group) = supervisor.groups.get(id) {
             let halted = group.halted().map(|why| format!("it has halted: {why}"));
             return (Lifecycle::Running, halted);
         }
-        let has_genesis = starter.genesis_file(id).exists();
-        let has_ledger = starter.data(id).join(LEDGER).exists();
+        let has_genesis = supervisor.genesis_file(id).exists();
+        let has_ledger = supervisor.data(id).join(LEDGER).exists();
         if !has_genesis && !has_ledger {
             return (Lifecycle::Inexistent, None);
         }
-        match starter.record(id).read() {
+        match supervisor.record(id).read() {
             Err(error) => (Lifecycle::Unknown, Some(error.to_string())),
             Ok(Some(RequestedState::Stopped)) => (Lifecycle::Stopped, None),
             Ok(Some(RequestedState::Deleted)) => (Lifecycle::Deleted, None),
@@ -75,7 +75,7 @@ impl GroupLifecycles {
                 (Lifecycle::Unknown, Some(why))
             }
             Ok(None | Some(RequestedState::Running)) => {
-                let why = starter.groups.failure(id);
+                let why = supervisor.groups.failure(id);
                 (
                     Lifecycle::Unknown,
                     Some(why.unwrap_or_else(|| "it does not run yet".to_owned())),
@@ -107,21 +107,21 @@ impl GroupLifecycles {
     }
 
     fn write_state(&self, id: GroupId, requested: RequestedState) -> Step<()> {
-        let written = self.starter.record(id).write(requested);
+        let written = self.supervisor.record(id).write(requested);
         written.map_err(|error| internal(format!("group {id}: {error}")))
     }
 
     fn try_generate(&self, id: GroupId, asked: &Value) -> Step<String> {
-        let config = &self.starter.config;
+        let config = &self.supervisor.config;
         let genesis = request::genesis(config.chain.id, config.chain.cryptography, id, asked);
         let genesis = genesis.and_then(|genesis| request::not_ahead(genesis, crate::os::clock::unix_seconds()));
         let genesis = genesis.map_err(|why| LifecycleAnswer::new(LifecycleCode::Parameters, why.to_string()))?;
-        let _guard = self.starter.change_lock();
+        let _guard = self.supervisor.change_lock();
         if self.state_of(id).0 != Lifecycle::Inexistent {
             return Err(self.exists(id, &genesis));
         }
         self.all_connected(&genesis)?;
-        let (genesis_file, settings_file) = self.starter.files.group_paths(config, id);
+        let (genesis_file, settings_file) = self.supervisor.files.group_paths(config, id);
         if settings_file.exists() {
             let message = format!("{} is there already; move it away", settings_file.display());
             return Err(LifecycleAnswer::new(LifecycleCode::SettingsExist, message));
@@ -136,18 +136,18 @@ impl GroupLifecycles {
                 LifecycleCode::SettingsExist,
             ),
         ];
-        write_all_new(&files).inspect_err(|_| self.starter.record(id).forget())?;
-        self.starter.groups.deactivate(id, RequestedState::Stopped);
+        write_all_new(&files).inspect_err(|_| self.supervisor.record(id).forget())?;
+        self.supervisor.groups.deactivate(id, RequestedState::Stopped);
         info!(group = %id, "the files of the group were made; startGroup starts it");
         Ok(format!("group {id} was made; startGroup starts it"))
     }
 
     /// The response to creating a group that already exists; it states whether the genesis is the same.
     fn exists(&self, id: GroupId, asked: &Genesis) -> LifecycleAnswer {
-        let starter = &self.starter;
-        let found = match starter.groups.get(id) {
+        let supervisor = &self.supervisor;
+        let found = match supervisor.groups.get(id) {
             Some(group) => Ok(group.ledger().genesis().clone()),
-            None => starter.files.group(&starter.config, id).map(|read| read.genesis),
+            None => supervisor.files.group(&supervisor.config, id).map(|read| read.genesis),
         };
         let what = match found {
             Err(error) => format!("and its files cannot be read: {}", one_line(&error.into())),
@@ -168,8 +168,8 @@ impl GroupLifecycles {
 
     /// Requires all other sealers to be connected, as FISCO does: a group of unconnected nodes could not begin.
     fn all_connected(&self, genesis: &Genesis) -> Step<()> {
-        let peers = self.starter.network.peers();
-        let is_here = |node: &&NodeId| **node == self.starter.own || peers.iter().any(|peer| peer.node_id == **node);
+        let peers = self.supervisor.network.peers();
+        let is_here = |node: &&NodeId| **node == self.supervisor.own || peers.iter().any(|peer| peer.node_id == **node);
         let missing = genesis.sealers.as_slice().iter().filter(|node| !is_here(node));
         let missing: Vec<String> = missing.map(NodeId::short).collect();
         if missing.is_empty() {
@@ -180,16 +180,21 @@ impl GroupLifecycles {
     }
 
     fn try_start(&self, id: GroupId) -> Step<String> {
-        let _guard = self.starter.change_lock();
+        let _guard = self.supervisor.change_lock();
         self.require_idle(id)?;
-        if !self.starter.genesis_file(id).exists() {
-            let message = format!("{} is not there; put it back", self.starter.genesis_file(id).display());
+        if !self.supervisor.genesis_file(id).exists() {
+            let message = format!(
+                "{} is not there; put it back",
+                self.supervisor.genesis_file(id).display()
+            );
             return Err(LifecycleAnswer::new(LifecycleCode::GenesisMissing, message));
         }
-        self.starter.start_one(id).map_err(|error| internal(one_line(&error)))?;
+        self.supervisor
+            .start_one(id)
+            .map_err(|error| internal(one_line(&error)))?;
         self.write_state(id, RequestedState::Running)?;
         Ok(self
-            .starter
+            .supervisor
             .groups
             .opening()
             .remove(&id)
@@ -197,7 +202,7 @@ impl GroupLifecycles {
     }
 
     fn try_stop(&self, id: GroupId) -> Step<String> {
-        let _guard = self.starter.change_lock();
+        let _guard = self.supervisor.change_lock();
         match self.state_of(id).0 {
             Lifecycle::Running | Lifecycle::Unknown => {}
             Lifecycle::Stopped => {
@@ -207,11 +212,11 @@ impl GroupLifecycles {
             _ => drop(self.require_idle(id)?),
         }
         self.write_state(id, RequestedState::Stopped)?;
-        let running = self.starter.groups.get(id);
+        let running = self.supervisor.groups.get(id);
         if let Some(group) = &running {
             self.closing.lock().insert(id, Arc::downgrade(group));
         }
-        self.starter.retire(id, RequestedState::Stopped);
+        self.supervisor.retire(id, RequestedState::Stopped);
         let is_closed = running.is_none_or(|group| {
             group.stop();
             wait_closed(group)
@@ -224,14 +229,14 @@ impl GroupLifecycles {
     }
 
     fn try_remove(&self, id: GroupId) -> Step<String> {
-        let _guard = self.starter.change_lock();
+        let _guard = self.supervisor.change_lock();
         if self.require_idle(id)? == Lifecycle::Unknown {
             let why = self.state_of(id).1.unwrap_or_default();
             let message = format!("group {id} is not stopped ({why}); stopGroup it first");
             return Err(LifecycleAnswer::new(LifecycleCode::Running, message));
         }
         self.write_state(id, RequestedState::Deleted)?;
-        self.starter.groups.deactivate(id, RequestedState::Deleted);
+        self.supervisor.groups.deactivate(id, RequestedState::Deleted);
         info!(group = %id, "the group was removed; its files and its data are kept");
         Ok(format!(
             "group {id} was removed; its data is kept, recoverGroup brings it back"
@@ -239,7 +244,7 @@ impl GroupLifecycles {
     }
 
     fn try_recover(&self, id: GroupId) -> Step<String> {
-        let _guard = self.starter.change_lock();
+        let _guard = self.supervisor.change_lock();
         match self.state_of(id).0 {
             Lifecycle::Deleted => {}
             Lifecycle::Inexistent => return Err(unknown(id)),
@@ -249,7 +254,7 @@ impl GroupLifecycles {
             }
         }
         self.write_state(id, RequestedState::Stopped)?;
-        self.starter.groups.deactivate(id, RequestedState::Stopped);
+        self.supervisor.groups.deactivate(id, RequestedState::Stopped);
         Ok(format!("group {id} is back and stopped; startGroup starts it"))
     }
 }

@@ -21,7 +21,7 @@ use tracing::{error, info, warn};
 use super::stamps::{Stamps, stamps};
 use crate::files::{NodeFiles, read_checkpoint};
 use crate::group::Group;
-use crate::supervisor::starter::Supervisor;
+use crate::supervisor::Supervisor;
 
 /// The files of the groups as they were last seen.
 #[derive(Debug, Default)]
@@ -42,10 +42,10 @@ impl GroupWatcher {
     }
 
     /// Handles the changes in the folder since the last poll.
-    pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
-        let files = &starter.files;
-        let config = &starter.config;
-        starter
+    pub(super) fn poll(&mut self, supervisor: &Arc<Supervisor>) {
+        let files = &supervisor.files;
+        let config = &supervisor.config;
+        supervisor
             .groups
             .running()
             .iter()
@@ -55,25 +55,28 @@ impl GroupWatcher {
             Err(error) => return self.report_unreadable(error.to_string()),
         };
         self.unreadable = None;
-        self.handle_gone(&found, starter);
+        self.handle_gone(&found, supervisor);
         let mut start = Vec::new();
         // A group that is opening has read its files already, so a change waits until it runs or has failed.
-        for id in found.into_iter().filter(|id| !starter.groups.openings.is_opening(*id)) {
+        for id in found
+            .into_iter()
+            .filter(|id| !supervisor.groups.startup_tasks.is_opening(*id))
+        {
             let now = of_group(files, config, id);
             if self.seen.insert(id, now.clone()).as_ref() == Some(&now) {
                 continue;
             }
-            match starter.groups.get(id) {
-                Some(group) => reload_running(starter, &group),
+            match supervisor.groups.get(id) {
+                Some(group) => reload_running(supervisor, &group),
                 None => start.push(id),
             }
         }
         if !start.is_empty() {
             info!(groups = ?start.iter().map(|id| id.get()).collect::<Vec<_>>(), "files of groups that do not run were found");
         }
-        start.extend(starter.groups.locked());
+        start.extend(supervisor.groups.locked());
         if !start.is_empty() {
-            starter.start(start);
+            supervisor.start(start);
         }
     }
 
@@ -84,12 +87,12 @@ impl GroupWatcher {
         }
     }
 
-    fn handle_gone(&mut self, found: &BTreeSet<GroupId>, starter: &Supervisor) {
+    fn handle_gone(&mut self, found: &BTreeSet<GroupId>, supervisor: &Supervisor) {
         self.gone.retain(|id| !found.contains(id));
         // A group that never started stops counting as failed once its files are removed.
-        self.seen.retain(|id, _| found.contains(id) || !starter.forget(*id));
+        self.seen.retain(|id, _| found.contains(id) || !supervisor.forget(*id));
         for id in self.seen.keys().filter(|id| !found.contains(id)) {
-            if self.gone.insert(*id) && starter.groups.get(*id).is_some() {
+            if self.gone.insert(*id) && supervisor.groups.get(*id).is_some() {
                 warn!(group = %id, "group.{id}.genesis is gone: the group keeps running, but would not start after a restart");
             }
         }
@@ -106,10 +109,10 @@ fn of_group(files: &NodeFiles, config: &NodeConfig, id: GroupId) -> Stamps {
     ])
 }
 
-fn reload_running(starter: &Supervisor, group: &Group) {
+fn reload_running(supervisor: &Supervisor, group: &Group) {
     let id = group.id();
     let checkpoint = match read_checkpoint(
-        &starter.files.checkpoint_path(&starter.config, id),
+        &supervisor.files.checkpoint_path(&supervisor.config, id),
         group.ledger().genesis_hash(),
     ) {
         Ok(file) => file.and_then(|file| file.checkpoint),
@@ -118,8 +121,8 @@ fn reload_running(starter: &Supervisor, group: &Group) {
             group.history().trusted_checkpoint
         }
     };
-    group.install(checkpoint, starter.files.recovery(&starter.config, id));
-    match starter.files.group(&starter.config, id) {
+    group.install(checkpoint, supervisor.files.recovery(&supervisor.config, id));
+    match supervisor.files.group(&supervisor.config, id) {
         Ok(read) => {
             report_genesis_edits(
                 id,

@@ -35,7 +35,7 @@ use self::stamps::{Stamps, stamps};
 use self::stores::StoreWatcher;
 use crate::files::NodeFiles;
 use crate::os::one_line::one_line;
-use crate::supervisor::starter::Supervisor;
+use crate::supervisor::Supervisor;
 use crate::tls::rpc::RpcListenerTls;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The components that receive reloaded settings.
 #[derive(Debug)]
 pub(crate) struct ReloadContext {
-    pub(crate) starter: Arc<Supervisor>,
+    pub(crate) supervisor: Arc<Supervisor>,
     pub(crate) network: NetworkHandle,
     pub(crate) rpc: Arc<ServerHandle>,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
@@ -117,17 +117,17 @@ impl Watcher {
     }
 
     /// Peers admit one process for each nodeID, so a replaced one that stays connected keeps its successor out.
-    fn leave_if_replaced(&mut self, starter: &Supervisor) {
-        let stores = starter.groups.stores.statuses();
+    fn leave_if_replaced(&mut self, supervisor: &Supervisor) {
+        let stores = supervisor.groups.stores.statuses();
         let is_replaced = !stores.is_empty() && stores.values().all(|it| it.state == StoreState::Fenced);
         if is_replaced && !std::mem::replace(&mut self.has_left, true) {
             tracing::warn!("another process has taken this node over: this one leaves its peers until it is restarted");
-            starter.runtime.block_on(starter.network.shutdown());
+            supervisor.runtime.block_on(supervisor.network.shutdown());
         }
     }
 
     fn poll(&mut self, reloaded: &ReloadContext) {
-        let now = stamps(self.files.watched(&reloaded.starter.config));
+        let now = stamps(self.files.watched(&reloaded.supervisor.config));
         if now != self.seen {
             self.seen = now;
             let outcome = self.reload(reloaded);
@@ -137,24 +137,24 @@ impl Watcher {
                 error!(alarm = "reload_failed", "the changed files are not all applied: {why}");
             }
         }
-        self.groups.poll(&reloaded.starter);
-        self.space.poll(&reloaded.starter);
+        self.groups.poll(&reloaded.supervisor);
+        self.space.poll(&reloaded.supervisor);
         self.growth.poll(
-            &self.files.data_folder(&reloaded.starter.config),
-            &reloaded.starter.metrics,
+            &self.files.data_folder(&reloaded.supervisor.config),
+            &reloaded.supervisor.metrics,
         );
-        self.stores.poll(&reloaded.starter);
+        self.stores.poll(&reloaded.supervisor);
         let joined = reloaded
-            .starter
+            .supervisor
             .groups
             .running()
             .into_iter()
             .filter(|it| it.has_joined());
         // Only the ids are kept, because a group is closed when its last reference is dropped.
         for id in joined.map(|group| group.id()).collect::<Vec<_>>() {
-            reloaded.starter.reopen(id);
+            reloaded.supervisor.reopen(id);
         }
-        self.leave_if_replaced(&reloaded.starter);
+        self.leave_if_replaced(&reloaded.supervisor);
     }
 
     fn reload(&mut self, to: &ReloadContext) -> anyhow::Result<()> {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use althing_types::HaltCause;
 use tracing::info;
 
-use crate::supervisor::starter::Supervisor;
+use crate::supervisor::Supervisor;
 
 /// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
 const FREE_BYTES_MIN: u64 = 1 << 20;
@@ -20,19 +20,19 @@ pub(super) struct SpaceWatcher {
 }
 
 impl SpaceWatcher {
-    pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
+    pub(super) fn poll(&mut self, supervisor: &Arc<Supervisor>) {
         self.pause = self.pause.saturating_sub(1);
-        let mut halted = starter.groups.failures();
-        let running = starter.groups.running().into_iter();
+        let mut halted = supervisor.groups.failures();
+        let running = supervisor.groups.running().into_iter();
         halted.extend(running.filter_map(|group| Some((group.id(), group.halted()?.to_owned()))));
         halted.retain(|_, why| matches!(why.cause, HaltCause::DiskFull | HaltCause::TooManyOpenFiles));
-        if halted.is_empty() || self.pause > 0 || !has_free_space(&starter.files.data_folder(&starter.config)) {
+        if halted.is_empty() || self.pause > 0 || !has_free_space(&supervisor.files.data_folder(&supervisor.config)) {
             return;
         }
         self.pause = PAUSE_POLLS;
         for id in halted.into_keys() {
             info!(group = %id, "group {id} lacked disk space or file descriptors and is tried again");
-            starter.reopen(id);
+            supervisor.reopen(id);
         }
     }
 }

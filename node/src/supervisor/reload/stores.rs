@@ -5,7 +5,7 @@ use std::sync::Arc;
 use althing_types::HaltCause;
 use tracing::info;
 
-use crate::supervisor::starter::Supervisor;
+use crate::supervisor::Supervisor;
 
 /// Polls between two attempts.
 const PAUSE_POLLS: u32 = 3;
@@ -23,10 +23,10 @@ const fn may_pass(cause: HaltCause) -> bool {
 }
 
 impl StoreWatcher {
-    pub(super) fn poll(&mut self, starter: &Arc<Supervisor>) {
+    pub(super) fn poll(&mut self, supervisor: &Arc<Supervisor>) {
         self.polls = (self.polls + 1) % PAUSE_POLLS;
         let mut back = Vec::new();
-        for group in starter.groups.running() {
+        for group in supervisor.groups.running() {
             group.follow_store();
             // Until then a halted group still answers its readers, which one that fails to open does not.
             if group.halted().is_some_and(|why| may_pass(why.cause)) && group.store_answers() {
@@ -36,17 +36,17 @@ impl StoreWatcher {
         if self.polls > 0 {
             return;
         }
-        let failed = starter.groups.failures().into_iter();
+        let failed = supervisor.groups.failures().into_iter();
         let failed: Vec<_> = failed
             .filter(|(_, why)| may_pass(why.cause))
             .map(|(id, _)| id)
             .collect();
         if !failed.is_empty() {
-            starter.start(failed);
+            supervisor.start(failed);
         }
         for id in back {
             info!(group = %id, "the database of group {id} answers, and the group is opened again");
-            starter.reopen(id);
+            supervisor.reopen(id);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The conformance suite on PostgreSQL and on the ledger's store in memory, and the faults that only PostgreSQL has.
 
 #[expect(dead_code, reason = "its faults are for the ledger's tests")]
-#[path = "../../../ledger/tests/it/copy/faults.rs"]
+#[path = "../../../ledger/tests/it/store/faults.rs"]
 mod ledger_faults;
 #[path = "../suite/mod.rs"]
 mod suite;

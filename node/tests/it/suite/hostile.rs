@@ -37,7 +37,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
-    holdings: althing_types::AvailableRange,
+    available: althing_types::AvailableRange,
 }
 
 /// The transactions of one client, as gossip carries them.
@@ -140,7 +140,7 @@ fn false_status(_: &Running) -> Vec<u8> {
         begun: true,
         unix_ms: 1,
         abstains_through: 0,
-        holdings: Default::default(),
+        available: Default::default(),
     };
     [vec![0], alloy_rlp::encode(status)].concat()
 }

@@ -47,10 +47,10 @@ impl Ledger {
         if cancelled.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let marking = self.header(height.saturating_add(self.genesis().snapshots().delay()))?;
-        let mark = marking.and_then(|marking| marking.section.snapshot);
+        let committing = self.header(height.saturating_add(self.genesis().snapshots().delay()))?;
+        let commitment = committing.and_then(|committing| committing.section.snapshot);
         let joined: Vec<u8> = hashes.iter().flat_map(|hash| hash.0).collect();
-        if mark.is_none_or(|mark| mark.state != (inner.hash)(&joined)) {
+        if commitment.is_none_or(|commitment| commitment.state != (inner.hash)(&joined)) {
             return Err(self.changed(height));
         }
         Ok(Some(SnapshotIndex {

@@ -44,8 +44,8 @@ pub struct ProvenSealers {
 impl Inner {
     /// Returns the snapshot commitment that the block at `height` must carry, or `None` if none is due. Blocks until
     /// the snapshot's state has been hashed.
-    pub(super) fn mark(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
-        let Some(base) = self.genesis.snapshots().marked_by(height) else {
+    pub(super) fn commitment(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
+        let Some(base) = self.genesis.snapshots().committed_by(height) else {
             return Ok(None);
         };
         let head = self.head.read().height;

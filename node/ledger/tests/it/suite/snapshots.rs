@@ -71,14 +71,14 @@ fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerEr
     if staging.needs_trie() {
         assert!(staging.build_trie(&InMemory::new(), &NEVER)?);
     }
-    let marking = source.header(base + genesis.snapshots().delay())?.unwrap();
+    let committing = source.header(base + genesis.snapshots().delay())?.unwrap();
     let change = ProvenSealers {
         first: 2,
         sealers: source.sealers(2)?.unwrap(),
         proof: b"proof".into(),
     };
     staging.finish(
-        marking.section.snapshot.unwrap().state,
+        committing.section.snapshot.unwrap().state,
         &[change],
         Snapshots::first_block(base),
     )?;

@@ -531,7 +531,7 @@ impl GroupBackend for MemoryGroup {
             leader: sealers.get(2).copied(),
             leader_failed: false,
             connected: 3,
-            pulse: SyntheticViews {
+            synthetic_views: SyntheticViews {
                 own: 77,
                 sealers: sealers.iter().copied().zip([77, 76, 77, 0]).collect(),
             },

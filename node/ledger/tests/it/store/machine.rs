@@ -189,8 +189,8 @@ impl Machine {
 
     /// Prepares a ledger from the first snapshot, with the blocks from `first` on, for the next start.
     pub(super) fn with_snapshot(self, first: u64) -> Self {
-        let marked_at = INTERVAL + self.genesis.snapshots().delay();
-        let peer = self.build(Arc::new(InMemory::new()), marked_at).unwrap();
+        let commitment_height = INTERVAL + self.genesis.snapshots().delay();
+        let peer = self.build(Arc::new(InMemory::new()), commitment_height).unwrap();
         let target = empty_disk(&self.store);
         let staging = Staging::new(peer.clone(), Arc::clone(&target), INTERVAL);
         staging.put_chunks(&chunks(&peer, INTERVAL)).unwrap();
@@ -203,8 +203,14 @@ impl Machine {
             sealers: peer.sealers(8).unwrap().unwrap(),
             proof: Vec::new(),
         };
-        let mark = peer.header(marked_at).unwrap().unwrap().section.snapshot.unwrap();
-        staging.finish(mark.state, &[change], first).unwrap();
+        let commitment = peer
+            .header(commitment_height)
+            .unwrap()
+            .unwrap()
+            .section
+            .snapshot
+            .unwrap();
+        staging.finish(commitment.state, &[change], first).unwrap();
         *self.joined.lock() = Some(target);
         self
     }

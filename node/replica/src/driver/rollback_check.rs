@@ -12,10 +12,13 @@ use super::Driver;
 use crate::halt_reason::HaltReason;
 
 impl Driver {
-    pub(super) fn take_mark(&mut self, peer: &NodeId, message: Message) -> Result<(), HaltReason> {
+    pub(super) fn receive_vote_sequence(&mut self, peer: &NodeId, message: Message) -> Result<(), HaltReason> {
         let now_ms = self.context.clock.monotonic_ms();
-        let was_comparing = self.takeover.is_comparing();
-        match self.takeover.receive(*peer, message, self.consensus.as_ref(), now_ms) {
+        let was_comparing = self.rollback_check.is_comparing();
+        match self
+            .rollback_check
+            .receive(*peer, message, self.consensus.as_ref(), now_ms)
+        {
             Reaction::Outputs(outputs) => self.release(was_comparing, outputs),
             Reaction::Lost(lost) => {
                 self.abstention.lost(self.is_writing());
@@ -32,15 +35,15 @@ impl Driver {
 
     pub(super) fn compare(&mut self) -> Result<(), HaltReason> {
         let now_ms = self.context.clock.monotonic_ms();
-        if self.takeover.wake_ms().is_none_or(|at_ms| now_ms < at_ms) {
+        if self.rollback_check.wake_ms().is_none_or(|at_ms| now_ms < at_ms) {
             return Ok(());
         }
-        let outputs = self.takeover.wake(self.consensus.as_ref(), now_ms);
+        let outputs = self.rollback_check.wake(self.consensus.as_ref(), now_ms);
         self.release(true, outputs)
     }
 
     fn release(&mut self, was_comparing: bool, outputs: Vec<Output>) -> Result<(), HaltReason> {
-        if was_comparing && !self.takeover.is_comparing() {
+        if was_comparing && !self.rollback_check.is_comparing() {
             info!("the other sealers have seen no vote that the database lacks: voting is enabled");
         }
         self.apply(outputs)
