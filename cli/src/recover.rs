@@ -51,9 +51,9 @@ pub struct RecoverArgs {
     /// Let your named sealers vote although they have lost their votes, as after a restore from backups
     #[arg(long, conflicts_with_all = ["documents", "recorded"])]
     restored: bool,
-    /// The same for a sealer of another agency, by the ticket that its `status -o json` shows; may be given several times
-    #[arg(long = "ticket", value_name = "TICKET", conflicts_with_all = ["documents", "recorded"])]
-    tickets: Vec<B256>,
+    /// The same for a sealer of another agency, by the incarnation that its `status -o json` shows; may be given several times
+    #[arg(long = "incarnation", value_name = "INCARNATION", conflicts_with_all = ["documents", "recorded"])]
+    incarnations: Vec<B256>,
     /// Print the newest document that the group's chain has recorded, which new nodes need
     #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
     recorded: bool,
@@ -126,16 +126,16 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
         let mut document = context.create(options)?;
         if options.restored {
             let status = NamespaceStatus::of(&backend.observe().await?);
-            let own = own_tickets(&status, &document, options.force)?;
+            let own = own_incarnations(&status, &document, options.force)?;
             if let Some(first) = first_block(&status, &document) {
                 output::line_to_stderr(&format!(
                     "the nodes here have the group only from block {first} on: older transactions and receipts are lost unless another member has them"
                 ));
             }
-            document.tickets.extend(own);
+            document.incarnations.extend(own);
         }
-        document.tickets.sort_unstable();
-        document.tickets.dedup();
+        document.incarnations.sort_unstable();
+        document.incarnations.dedup();
         document
     } else {
         merge(&options.documents, context.genesis.genesis.cryptography)?
@@ -151,7 +151,7 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     let (_, view, _) = &context.survivor;
     let cryptography = context.genesis.genesis.cryptography;
     RecoveryReport::of(&document, &view.governance, cryptography)?.show(format)?;
-    if !document.tickets.is_empty() {
+    if !document.incarnations.is_empty() {
         let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
         output::line_to_stderr(&format!(
             "lost: every transaction of the group that was acknowledged after {time}, which is the time of block {}. Their hashes have no \
@@ -177,8 +177,8 @@ fn first_block(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
 ///
 /// Unless `is_forced`, fails if a node has not opened the group yet, because a node that is still being restored may
 /// have the newest block.
-fn own_tickets(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
-    let mut tickets = Vec::new();
+fn own_incarnations(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
+    let mut incarnations = Vec::new();
     for (node, member) in status.hosts(document.group) {
         ensure!(
             is_forced || member.height.is_some(),
@@ -187,9 +187,9 @@ fn own_tickets(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -
             document.group
         );
         let is_named = node.node_id.is_some_and(|it| document.sealers.contains(&it));
-        tickets.extend(member.ticket.filter(|_| is_named));
+        incarnations.extend(member.incarnation.filter(|_| is_named));
     }
-    Ok(tickets)
+    Ok(incarnations)
 }
 
 /// Checks that a recovery is necessary and safe. Fails if the group is healthy, if former sealers could have forged the
@@ -228,8 +228,12 @@ async fn check_preconditions(
     }
     let named = &document.sealers;
     let quorum = fault_model.quorum(named.len());
-    let will_vote =
-        |it: &MemberState| it.can_vote() || it.ticket.is_some_and(|ticket| document.tickets.contains(&ticket));
+    let will_vote = |it: &MemberState| {
+        it.can_vote()
+            || it
+                .incarnation
+                .is_some_and(|incarnation| document.incarnations.contains(&incarnation))
+    };
     let non_voters = status
         .own_nodes()
         .filter(|node| node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote));
@@ -237,7 +241,7 @@ async fn check_preconditions(
     ensure!(
         named.len().saturating_sub(non_voters.len()) >= quorum,
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} doctor says why). A node that has lost its votes \
-         abstains after a recovery too, unless the document has its ticket: create it with --restored, and --ticket for the nodes of others. \
+         abstains after a recovery too, unless the document has its incarnation: create it with --restored, and --incarnation for the nodes of others. \
          If it will vote by then, add --force",
         quorum,
         named.len(),
@@ -307,7 +311,7 @@ impl RecoveryContext {
             block: *block,
             replaces: options.replaces,
             earlier: view.governance.recoveries().to_vec(),
-            tickets: options.tickets.clone(),
+            incarnations: options.incarnations.clone(),
             sealers,
             signatures: vec![],
         })
@@ -505,7 +509,7 @@ mod tests {
             height: 7,
             block: B256::repeat_byte(8),
             replaces: None,
-            tickets: vec![],
+            incarnations: vec![],
             earlier: vec![],
             sealers: SealerSet::new(vec![NodeId::new([1; 64]), NodeId::new([2; 64])]),
             signatures: vec![],

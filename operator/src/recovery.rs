@@ -66,7 +66,7 @@ mod tests {
             height: 7,
             block: B256::repeat_byte(2),
             replaces: None,
-            tickets: vec![],
+            incarnations: vec![],
             earlier: vec![],
             sealers: SealerSet::new(vec![NodeId::new([1; 64])]),
             signatures: vec![],

@@ -271,7 +271,7 @@ impl Observation {
             history: open.map(|open| open.history.clone()),
             store: report.and_then(|report| report.stores.get(&id)).cloned(),
             backup: report.and_then(|report| report.backups.get(&id)).cloned(),
-            ticket: open.and_then(|open| open.ticket),
+            incarnation: open.and_then(|open| open.incarnation),
             message: reported.and_then(|it| Some(self.with_names(it.not_ready.as_ref().or(it.halted.as_ref())?))),
         };
         member.health = match open {

@@ -161,7 +161,7 @@ pub struct MemberState {
     /// The node's incarnation, reported while it abstains from consensus because it may have lost its votes. A recovery
     /// document that lists this value lets the node vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub ticket: Option<althing_types::B256>,
+    pub incarnation: Option<althing_types::B256>,
     /// How far back the node's blocks and states reach. It is reported only if the node lacks old data or has a
     /// retention limit.
     #[serde(skip_serializing_if = "Option::is_none")]

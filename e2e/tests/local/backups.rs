@@ -107,7 +107,7 @@ impl Scene {
         self.consortium.up_with(&["--timeout", "1"]).await.unwrap_err();
         for node in self.consortium.members().unwrap() {
             says(&node, &format!("\"height\":{height},")).await;
-            says(&node, "\"ticket\"").await;
+            says(&node, "\"incarnation\"").await;
         }
     }
 
@@ -303,7 +303,7 @@ async fn recovery_frees_only_the_vote_logs_that_it_names() {
     let node = scene.node(0);
     let adopted = || async { node.log().matches("has adopted its committee's recovery").count() == 2 };
     until("the second adoption", PATIENCE, adopted).await.unwrap();
-    says(&node, "\"ticket\"").await;
+    says(&node, "\"incarnation\"").await;
     assert_eq!(scene.rpc(0).height().await.unwrap(), height);
 }
 

@@ -126,7 +126,7 @@ mod tests {
             height: 20,
             block: B256::ZERO,
             replaces: None,
-            tickets: vec![],
+            incarnations: vec![],
             earlier: vec![RecoveredHeight {
                 height: 11,
                 digest: FIRST,

@@ -23,6 +23,7 @@ use crate::fork::watch::Forks;
 use crate::group_sender::GroupSender;
 use crate::halt::Halt;
 use crate::halt_reason::HaltReason;
+use crate::incarnation::Incarnation;
 use crate::job::{Job, RunningExecution};
 use crate::latest::Latest;
 use crate::own_account::OwnAccount;
@@ -31,7 +32,6 @@ use crate::queue::Queue;
 use crate::snapshot::Joining;
 use crate::sync::{SyncEvent, SyncView};
 use crate::task::{NextPoll, Task, TaskKind};
-use crate::ticket::Ticket;
 use crate::txpool::TxPool;
 
 /// The state that the tasks of a running group share. State that only one task uses belongs in that task.
@@ -39,7 +39,7 @@ pub(crate) struct Context {
     pub(crate) own: NodeId,
     pub(crate) account: OwnAccount,
     /// The vote log's incarnation: a random value by which a recovery document can refer to this log.
-    pub(crate) ticket: Ticket,
+    pub(crate) incarnation: Incarnation,
     pub(crate) protocol: &'static dyn Protocol,
     pub(crate) suite: Arc<dyn Suite>,
     pub(crate) ledger: Ledger,

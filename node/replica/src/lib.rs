@@ -45,7 +45,7 @@
 //! Handling faults:
 //!
 //! - `fork` compares the ledger with those of peers, and stores the evidence of two certified blocks at one height.
-//! - `recovery` evaluates the document that restarts a group after a permanent loss of quorum. `ticket` stores the vote
+//! - `recovery` evaluates the document that restarts a group after a permanent loss of quorum. `incarnation` stores the vote
 //!   log's incarnation, to which that document can refer.
 //! - `halt` and `halt_reason` stop the group on this node after a fatal fault.
 
@@ -63,6 +63,7 @@ mod gossip;
 mod group_sender;
 mod halt;
 mod halt_reason;
+mod incarnation;
 mod job;
 pub mod join;
 mod latest;
@@ -80,7 +81,6 @@ mod sync;
 pub mod task;
 #[cfg(test)]
 mod testing;
-mod ticket;
 pub mod txpool;
 
 pub use block::active_config::ActiveConfig;

@@ -171,8 +171,8 @@ impl Replica {
 
     /// Returns the vote log's incarnation: the random value that a recovery document must list to end this node's
     /// abstention from voting (ADR 0095).
-    pub fn ticket(&self) -> B256 {
-        self.context.ticket.get()
+    pub fn incarnation(&self) -> B256 {
+        self.context.incarnation.get()
     }
 
     /// Returns the hash function of the consortium's edition: Keccak-256 or SM3.

@@ -122,7 +122,7 @@ impl Group {
             past: self.past(),
             history: self.history(),
             stalled: self.standstill_ms() >= STANDSTILL_MS,
-            ticket: self.abstains().then(|| self.ticket()),
+            incarnation: self.abstains().then(|| self.incarnation()),
             live: live.into_iter().collect(),
             peers: consensus.connected.len() as u64,
         }

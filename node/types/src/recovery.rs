@@ -92,9 +92,9 @@ pub struct Recovery {
     pub earlier: Vec<RecoveredHeight>,
     /// The sealers from the next height on.
     pub sealers: SealerSet,
-    /// The tickets of vote logs that have lost their past. Their nodes vote under this recovery although they would abstain: a log that
+    /// The incarnations of vote logs that have lost their past. Their nodes vote under this recovery although they would abstain: a log that
     /// is older than the document has every vote that was cast under it.
-    pub tickets: Vec<B256>,
+    pub incarnations: Vec<B256>,
     /// The signatures of accounts over [`Recovery::digest`].
     pub signatures: Vec<AccountSignatureBytes>,
 }
@@ -127,7 +127,7 @@ struct SigningPayload<'a> {
     replaces: Bytes,
     earlier: Vec<RecoveredHeight>,
     sealers: Vec<Bytes>,
-    tickets: Vec<B256>,
+    incarnations: Vec<B256>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -139,7 +139,7 @@ struct Wire {
     replaces: Bytes,
     earlier: Vec<RecoveredHeight>,
     sealers: Vec<Bytes>,
-    tickets: Vec<B256>,
+    incarnations: Vec<B256>,
     signatures: Vec<Bytes>,
 }
 
@@ -164,7 +164,7 @@ impl Recovery {
             replaces: self.replaces_bytes(),
             earlier: self.earlier.clone(),
             sealers: self.sealer_bytes(),
-            tickets: self.tickets.clone(),
+            incarnations: self.incarnations.clone(),
         }))
     }
 
@@ -200,7 +200,7 @@ impl Recovery {
             replaces: self.replaces_bytes(),
             earlier: self.earlier.clone(),
             sealers: self.sealer_bytes(),
-            tickets: self.tickets.clone(),
+            incarnations: self.incarnations.clone(),
             signatures: signatures.map(|signature| signature.0.clone()).collect(),
         })
     }
@@ -232,7 +232,7 @@ impl Recovery {
             earlier: wire.earlier,
             sealers: ascending(sealers.map_err(|_| bad("a sealer is no nodeID"))?)
                 .ok_or_else(|| bad("its sealers must ascend, be 1 to 256, and none twice"))?,
-            tickets: wire.tickets,
+            incarnations: wire.incarnations,
             signatures: signatures?,
         };
         match recovery.signatures.len() {
@@ -287,8 +287,9 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
     let mut section = file.section(&["sealers"])?;
     let sealers: Vec<NodeId> = section.list("node", "a nodeID of 128 hex digits", |text| text.parse().ok())?;
     section.finish()?;
+    // The file format calls an incarnation a ticket, and `node/tests/recorded` fixes that format.
     let mut section = file.section(&["tickets"])?;
-    let tickets = section.list("ticket", a_hash, hash)?;
+    let incarnations = section.list("ticket", a_hash, hash)?;
     section.finish()?;
     let mut section = file.section(&["signatures"])?;
     let signatures: Vec<AccountSignatureBytes> =
@@ -318,7 +319,7 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
         replaces,
         earlier,
         sealers,
-        tickets,
+        incarnations,
         signatures,
     })
 }
@@ -350,11 +351,11 @@ pub fn render_recovery(recovery: &Recovery) -> String {
     for (index, node) in recovery.sealers.as_slice().iter().enumerate() {
         ini.plain(&format!("node.{index}"), node);
     }
-    if !recovery.tickets.is_empty() {
+    if !recovery.incarnations.is_empty() {
         ini.section("tickets");
     }
-    for (index, ticket) in recovery.tickets.iter().enumerate() {
-        ini.plain(&format!("ticket.{index}"), ticket);
+    for (index, incarnation) in recovery.incarnations.iter().enumerate() {
+        ini.plain(&format!("ticket.{index}"), incarnation);
     }
     if !recovery.signatures.is_empty() {
         ini.section("signatures");

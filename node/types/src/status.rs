@@ -99,7 +99,7 @@ pub struct GroupStatus {
     pub stalled: bool,
     /// The incarnation of the node's vote log, while the node abstains. A recovery names it to let the node vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub ticket: Option<B256>,
+    pub incarnation: Option<B256>,
     /// The oldest data that the node has, or `None` if its ledger is complete and has no retention limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub past: Option<PastStatus>,

@@ -429,7 +429,7 @@ fn recovery(group: u32) -> String {
         height: 7,
         block: B256::repeat_byte(2),
         replaces: None,
-        tickets: vec![],
+        incarnations: vec![],
         earlier: vec![],
         sealers: SealerSet::new(vec![NodeId::new([3; 64])]),
         signatures: vec![[4; 65].into()],

@@ -121,13 +121,13 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     reader.types(apply).await?;
 
     ledger.holds(&[saved], CONVERGED).await?;
-    let tickets = case.eventually("all members to be at one height", CONVERGED, || async {
+    let incarnations = case.eventually("all members to be at one height", CONVERGED, || async {
         let nodes = reader.nodes().await?;
         let of = |field: &str| [0, 1, 2, 3].map(|node| nodes[node]["groups"][0][field].clone());
         ensure!(of("lag") == [0; 4], "{nodes}");
-        Ok(of("ticket"))
+        Ok(of("incarnation"))
     });
-    let tickets = tickets.await?;
+    let incarnations = incarnations.await?;
     case.eventually("why to name the way on", CONVERGED, || async {
         let why = reader.types("! kubectl althing why -n trade").await?;
         ensure!(why.contains("--restored"), "{why}");
@@ -137,8 +137,8 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     let said = reader.types(&format!("exec 2>&1\n{recover}")).await?;
     ensure!(said.contains("lost: every transaction"), "{said}");
     let document = std::fs::read_to_string(reader.shell.folder().join("group.1.recovery"))?;
-    let is_named = |ticket: &Value| ticket.as_str().is_some_and(|it| document.contains(&it[2..]));
-    ensure!(tickets.iter().all(is_named), "{tickets:?} {document}");
+    let is_named = |incarnation: &Value| incarnation.as_str().is_some_and(|it| document.contains(&it[2..]));
+    ensure!(incarnations.iter().all(is_named), "{incarnations:?} {document}");
     std::fs::write(&in_git, format!("{git}  recovery: {}\n", json!(document)))?;
     reader.types(apply).await?;
 

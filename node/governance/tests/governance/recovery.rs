@@ -20,7 +20,7 @@ fn recovery(fixture: &Fixture, sealers: &[u8]) -> Recovery {
         height: fixture.now.height - 1,
         block: BLOCK,
         replaces: None,
-        tickets: vec![],
+        incarnations: vec![],
         earlier: vec![],
         sealers: SealerSet::new(sealers.iter().map(|number| node(*number)).collect()),
         signatures: vec![],

@@ -26,6 +26,7 @@ use crate::fork::watch::Forks;
 use crate::gossip::{GossipTask, carried};
 use crate::group_sender::GroupSender;
 use crate::halt::Halt;
+use crate::incarnation::Incarnation;
 use crate::job::{Job, RunningExecution};
 use crate::latest::Latest;
 use crate::liveness::Liveness;
@@ -38,7 +39,6 @@ use crate::replica::Replica;
 use crate::snapshot::{self, Joining};
 use crate::sync::{SyncEvent, SyncTask};
 use crate::task::{AsyncTask, TaskKind};
-use crate::ticket::Ticket;
 use crate::txpool::{Admission, OnEntered, PoolLimits, SENDER_BYTES, Senders, TxPool};
 
 /// The receiving ends of the queues between the tasks.
@@ -160,7 +160,7 @@ fn connect(
         voted: AtomicBool::new(
             spec.checkpoint.is_some() || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
         ),
-        ticket: Ticket::open(engines.files(), &*host, &spec.folder, records.is_empty())?,
+        incarnation: Incarnation::open(engines.files(), &*host, &spec.folder, records.is_empty())?,
         view: Latest::default(),
         stopping: AtomicBool::new(false),
         halt: Halt::new(id, metrics.clone()),

@@ -207,8 +207,10 @@ impl Driver {
     /// Ends the node's abstention from voting if the adopted recovery names the vote log's current incarnation. Returns
     /// `Some(0)` in that case, as the abstention height with which to restart the consensus.
     pub(super) fn free_votes(&mut self) -> Result<Option<u64>, HaltReason> {
-        let ticket = self.context.ticket.get();
-        let named = self.adopted().filter(|it| it.recovery.tickets.contains(&ticket));
+        let incarnation = self.context.incarnation.get();
+        let named = self
+            .adopted()
+            .filter(|it| it.recovery.incarnations.contains(&incarnation));
         let Some(height) = named.map(|it| it.recovery.height) else {
             return Ok(None);
         };

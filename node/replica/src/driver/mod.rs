@@ -211,7 +211,7 @@ impl Driver {
         let head = self.context.ledger.head();
         match abstain_through {
             None => {}
-            Some(0) => info!("the group is new, or a recovery names this node's ticket: voting is enabled"),
+            Some(0) => info!("the group is new, or a recovery names this node's incarnation: voting is enabled"),
             Some(u64::MAX) => info!(
                 "votes may have been lost: none is sent until the other sealers report that the group is new, or commit a transaction of this node"
             ),

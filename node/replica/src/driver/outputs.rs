@@ -21,8 +21,9 @@ impl Driver {
             match output {
                 Output::Persist { id, height, record } => {
                     if height < Record::FORGOTTEN && !std::mem::replace(&mut self.has_voted, true) {
-                        let renewed = self.context.ticket.renew(&*self.context.host);
-                        renewed.map_err(|error| HaltReason::storage(error).context("renew the vote log's ticket"))?;
+                        let renewed = self.context.incarnation.renew(&*self.context.host);
+                        renewed
+                            .map_err(|error| HaltReason::storage(error).context("renew the vote log's incarnation"))?;
                     }
                     if self.start_log.persisted(height, &record) {
                         self.vote_log.supersede(height, &record)?;

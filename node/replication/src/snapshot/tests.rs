@@ -212,7 +212,7 @@ fn only_the_installed_recovery_is_crossed_and_none_is_skipped() {
         replaces: None,
         earlier: vec![],
         sealers: alone(2),
-        tickets: vec![],
+        incarnations: vec![],
         signatures: vec![[1; 65].into()],
     };
     let change = Change {

@@ -93,7 +93,9 @@ impl Cluster {
                 .map(|last| last.digest(hash)),
             earlier: head.governance.recoveries().to_vec(),
             sealers: SealerSet::new(sealers.iter().map(|n| self.id(*n)).collect()),
-            tickets: abstaining.filter_map(|node| Some(node.replica()?.ticket())).collect(),
+            incarnations: abstaining
+                .filter_map(|node| Some(node.replica()?.incarnation()))
+                .collect(),
             signatures: Vec::new(),
         };
         let digest = recovery.digest(hash);

@@ -69,7 +69,7 @@ pub(crate) fn recover(running: &Running, sealers: &[&Folder]) {
         replaces: None,
         earlier: vec![],
         sealers: SealerSet::new(sealers.iter().map(|it| it.node_id.parse().unwrap()).collect()),
-        tickets: vec![[7; 32].into()],
+        incarnations: vec![[7; 32].into()],
         signatures: vec![],
     };
     let signature = account_key(1).sign(&recovery.digest(edition().suite().hash_fn()));

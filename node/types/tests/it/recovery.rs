@@ -22,7 +22,7 @@ fn recovery() -> Recovery {
         height: 41,
         block: B256::repeat_byte(3),
         replaces: None,
-        tickets: vec![],
+        incarnations: vec![],
         earlier: vec![],
         sealers: SealerSet::new(vec![NodeId::new([9; 64]), NodeId::new([4; 64])]),
         signatures: vec![[7; 65].into(), [8; 128].into()],

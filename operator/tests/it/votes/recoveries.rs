@@ -18,7 +18,7 @@ fn recover(fixture: &mut Fixture) -> Recovery {
         height: fixture.now.height,
         block: B256::repeat_byte(2),
         replaces: None,
-        tickets: vec![],
+        incarnations: vec![],
         earlier: fixture.chain.recoveries().to_vec(),
         sealers: fixture.chain.sealers(),
         signatures: vec![],

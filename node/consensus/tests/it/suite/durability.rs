@@ -291,7 +291,7 @@ fn recovery(harness: &Harness) -> Recovery {
         height: 0,
         block: GENESIS,
         replaces: None,
-        tickets: vec![],
+        incarnations: vec![],
         earlier: vec![],
         sealers: harness.sealers(),
         signatures: vec![],

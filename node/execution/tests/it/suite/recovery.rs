@@ -57,7 +57,7 @@ fn recovery(signers: &[u8]) -> Recovery {
         height: HEIGHT,
         block: BLOCK,
         replaces: None,
-        tickets: vec![],
+        incarnations: vec![],
         earlier: vec![],
         sealers: SealerSet::new(vec![node(1), node(2)]),
         signatures: vec![],

@@ -15,17 +15,18 @@ use parking_lot::Mutex;
 
 use crate::env::Host;
 
+/// The file that holds the incarnation. Stored formats call an incarnation a ticket, and `node/tests/recorded` fixes them.
 const FILE: &str = "votes.ticket";
 
 /// The incarnation of a vote log: a random value, stored beside the log, that changes whenever the node resumes voting.
 #[derive(Debug)]
-pub(crate) struct Ticket {
+pub(crate) struct Incarnation {
     files: Arc<dyn FileSystem>,
     file: PathBuf,
     number: Mutex<B256>,
 }
 
-impl Ticket {
+impl Incarnation {
     /// Loads the vote log's incarnation from the group's data folder, or draws a new one if the log is empty or the
     /// file is unusable. Call this before the first record is written to an empty log.
     pub(crate) fn open(
@@ -68,11 +69,11 @@ mod tests {
     use crate::testing::TestHost;
 
     #[test]
-    fn ticket_outlasts_a_restart_and_not_its_log() {
+    fn incarnation_outlasts_a_restart_and_not_its_log() {
         let folder = tempfile::tempdir().unwrap();
         let host = TestHost::default();
         let [first, restarted, emptied] = [true, false, true].map(|is_empty| {
-            Ticket::open(Arc::new(OsFileSystem), &host, folder.path(), is_empty)
+            Incarnation::open(Arc::new(OsFileSystem), &host, folder.path(), is_empty)
                 .unwrap()
                 .get()
         });
