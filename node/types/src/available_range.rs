@@ -1,22 +1,25 @@
-//! The part of a group's past that one ledger has. It lacks the rest after pruning, or because it began with a snapshot (spec/ledger.md 9).
+//! Describes how much of a group's history one node has. A node lacks old data if it has pruned it, or if it joined
+//! from a snapshot (spec/ledger.md 9).
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use serde::{Deserialize, Serialize};
 
-/// The heights from which a ledger has every row of a kind. The default is a whole ledger. Block 0 is always there.
+/// For each kind of data, the lowest height from which a ledger has all of it. The default describes a complete ledger.
+/// Block 0 is always kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable, Serialize, Deserialize)]
 pub struct Oldest {
-    /// Headers, their certificates, and the heights of their hashes.
+    /// The oldest available height for headers, commit certificates and the index from block hash to height.
     pub header: u64,
-    /// Transactions and their senders. Never below `header`.
+    /// The oldest available height for transactions and their senders. Never below `header`.
     pub body: u64,
-    /// Receipts, and the indexes of transactions, events and accounts. Never below `body`.
+    /// The oldest available height for receipts and the indexes of transactions, events and accounts. Never below
+    /// `body`.
     pub receipt: u64,
-    /// The state after this block can be read, because the history of all later blocks is there.
+    /// The oldest block whose resulting state can be read. The ledger has the state history of all later blocks.
     pub state: u64,
 }
 
-/// A field of [`Oldest`].
+/// A kind of ledger data that can be missing for old blocks. Each variant selects one field of [`Oldest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
     Header,
@@ -25,19 +28,20 @@ pub enum Part {
     State,
 }
 
-/// A node's announcement of its past. No peer can check it.
+/// The history that a node announces to its peers as available. Peers cannot verify this claim.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct AvailableRange {
     pub oldest: Oldest,
-    /// It has a retention, so others must not rely on its old blocks.
+    /// Whether the node prunes old blocks, so that others must not rely on it to keep them.
     pub is_pruning: bool,
-    /// A database server holds its whole ledger.
+    /// Whether an external database holds the node's complete ledger.
     pub has_store: bool,
-    /// It is configured as an archive node, and has all states.
+    /// Whether the node is configured as an archive node and has the state of every block.
     pub is_archive: bool,
 }
 
 impl Oldest {
+    /// Returns the oldest height from which the given kind of data is available.
     pub const fn of(&self, part: Part) -> u64 {
         match part {
             Part::Header => self.header,
@@ -47,7 +51,8 @@ impl Oldest {
         }
     }
 
-    /// Whether nothing is missing. Block 0 has no transactions, so rows from block 1 on are all rows.
+    /// Returns whether the ledger has all of its history. Block 0 has no transactions, so block data that starts at
+    /// height 1 is complete.
     pub const fn is_whole(&self) -> bool {
         self.header <= 1 && self.body <= 1 && self.receipt <= 1 && self.state == 0
     }
@@ -64,18 +69,20 @@ impl std::fmt::Display for Part {
     }
 }
 
-/// `past` of a group in the answer of `althing_status`, for a ledger that lacks blocks or has a retention.
+/// The pruning status of a ledger that lacks old blocks or has a retention limit. `althing_status` reports it as a
+/// group's `past`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PastStatus {
     pub oldest: Oldest,
-    /// The connected members that say that they have all blocks and receipts.
+    /// The connected members that claim to have all blocks and receipts.
     pub kept_by: Vec<crate::NodeId>,
-    /// Why blocks beyond the retention are still there, in words.
+    /// A human-readable reason why blocks older than the retention limit have not been pruned yet, if any.
     pub waits: Option<String>,
 }
 
-/// `history` of a group in the answer of `althing_status`: the block that the node trusts, and the members that have all old states.
+/// A node's checkpoints, and the members that have all historical states. `althing_status` reports it as a group's
+/// `history`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct HistoryStatus {
@@ -84,12 +91,14 @@ pub struct HistoryStatus {
     pub latest_checkpoint: Option<crate::Checkpoint>,
     /// The checkpoint in the node's `group.N.checkpoint`.
     pub trusted_checkpoint: Option<crate::Checkpoint>,
-    /// Whether the ledger could be a former quorum's: it ends below the checkpoint, other sealers than the checkpoint's have certified its
-    /// head, and no peer's headers have confirmed it yet.
+    /// Whether the ledger could have been forged by former sealers. This is the case if it ends below the trusted
+    /// checkpoint, its head was certified by sealers other than the checkpoint's, and no peer's headers have confirmed
+    /// it yet.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unconfirmed: bool,
-    /// This node and its connected members, as far as they say that they are archive nodes.
+    /// The nodes, among this node and its connected members, that claim to be archive nodes.
     pub archive_nodes: Vec<crate::NodeId>,
-    /// Those that say that they have all states at present. One that is no archive node loses them with its next disk.
+    /// The nodes that claim to have the state of every block at present. Unless such a node is an archive node, it
+    /// loses the old states when its disk is replaced.
     pub with_all_states: Vec<crate::NodeId>,
 }

@@ -1,38 +1,43 @@
-//! The facts about backups of ledgers that node, operator and command line share (docs/operations/ledger-backups.md).
+//! The settings, file names and status of ledger backups, shared by the node, the operator and the command lines
+//! (docs/operations/ledger-backups.md).
 
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-/// The text from which the key of the backups is derived.
+/// The name of the file with the secret text from which the backup encryption key is derived.
 pub const KEY_FILE: &str = "encryption-key";
+/// The name of the file with the S3 access key ID.
 pub const ACCESS_KEY_FILE: &str = "access-key-id";
+/// The name of the file with the S3 secret access key.
 pub const SECRET_KEY_FILE: &str = "secret-access-key";
-/// Optional: the certificates (PEM) against which the endpoint's is verified, in place of the system's.
+/// The name of an optional PEM file with CA certificates that verify the S3 server, instead of the system's.
 pub const CA_FILE: &str = "ca.crt";
-/// The default of `[backup] secret_folder`.
+/// The default folder for the backup key and credentials (`[backup] secret_folder`).
 pub const SECRET_FOLDER: &str = "backup";
-/// The files there, and the keys of their Secret.
+/// The names of all files in the backup secret folder. They are also the keys of the Kubernetes Secret that supplies
+/// them.
 pub const SECRET_FILES: &[&str] = &[KEY_FILE, ACCESS_KEY_FILE, SECRET_KEY_FILE, CA_FILE];
 
-/// The accepted seconds between two backups.
+/// The allowed range for the interval between two backups, in seconds.
 pub const INTERVALS: RangeInclusive<u64> = 1..=366 * 86_400;
 
-/// `[backup]` of `config.ini`.
+/// Where and how often a node backs up its ledgers: the `[backup]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BackupConfig {
-    /// A folder, or `s3://BUCKET/PREFIX`; empty without backups.
+    /// Where backups are written: a folder, or `s3://BUCKET/PREFIX`. Empty if backups are disabled.
     pub target: String,
-    /// The URL of the S3 server; empty for Amazon's.
+    /// The URL of the S3 server, or empty to use Amazon S3.
     pub endpoint: String,
     pub region: String,
-    /// Holds the [`SECRET_FILES`].
+    /// The folder with the encryption key and the S3 credentials ([`SECRET_FILES`]).
     pub secret_folder: String,
     pub interval_seconds: u64,
     pub full_interval_seconds: u64,
-    /// The number of full backups that stay, each with its increments.
+    /// The number of full backups to keep, each with its incremental backups.
     pub keep: u32,
-    /// The ID of another node, or its first 16 digits. A node that has no backups of its own restores those of that node. Empty for none.
+    /// The node whose backups this node restores if it has none of its own, as a nodeID or its first 16 digits. Empty
+    /// if not set.
     pub restore_from: String,
 }
 
@@ -52,18 +57,19 @@ impl Default for BackupConfig {
 }
 
 impl BackupConfig {
+    /// Returns whether a backup target is configured.
     pub fn is_set(&self) -> bool {
         !self.target.is_empty()
     }
 
-    /// The bucket and the prefix; none for a folder.
+    /// Returns the S3 bucket and key prefix of the target, or `None` if the target is not an `s3://` URL.
     pub fn bucket(&self) -> Option<(&str, &str)> {
         let path = self.target.strip_prefix("s3://")?;
         Some(path.split_once('/').unwrap_or((path, "")))
     }
 }
 
-/// The port at which an S3 server is dialled.
+/// Returns the TCP port of an S3 endpoint URL. Without an explicit port, this is 80 for `http` and 443 otherwise.
 pub fn endpoint_port(endpoint: &str) -> u16 {
     let (scheme, rest) = endpoint.split_once("://").unwrap_or(("https", ""));
     let named = rest.trim_end_matches('/').rsplit_once(':');
@@ -71,12 +77,12 @@ pub fn endpoint_port(endpoint: &str) -> u16 {
     named.and_then(|(_, port)| port.parse().ok()).unwrap_or(usual)
 }
 
-/// A group's backups as its node sees them: `backups.<group>` in the answer of `althing_status`.
+/// The state of one group's backups on a node. `althing_status` reports it as `backups.<group>`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct BackupStatus {
     pub last_good: Option<GoodBackup>,
-    /// Why the last attempt failed, with the remedy.
+    /// Why the last backup attempt failed and how to fix it, or `None` if it did not fail.
     pub error: Option<String>,
     /// The height of the newest block in the target, if the last attempt failed because the ledger does not have that
     /// block. `recover` reads it, so that it does not abandon blocks that survive only in a backup.
@@ -84,10 +90,11 @@ pub struct BackupStatus {
     pub missing_height: Option<u64>,
 }
 
+/// The time and block height of a successful backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GoodBackup {
-    /// The target has every block that the node had at this time, in seconds since 1970.
+    /// The time of the backup, in seconds since 1970. The backup target has every block that the node had at that time.
     pub taken_at: u64,
     pub height: u64,
 }

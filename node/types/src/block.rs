@@ -1,4 +1,5 @@
-//! Blocks: an Ethereum-shaped header, its section, the transactions (spec/ledger.md 2).
+//! Blocks and their encoding (spec/ledger.md 2). A block consists of an Ethereum header, a *section* with the fields
+//! that this header lacks, and the transactions.
 
 use std::sync::Arc;
 
@@ -17,38 +18,41 @@ pub struct Section {
     pub unix_ms: u64,
     /// The proposer's nodeID; empty in block 0.
     pub proposer: Bytes,
-    /// [`crate::SealerSet::hash`] of the sealers of the next height.
+    /// The [`crate::SealerSet::hash`] of the sealers that decide the next block.
     pub next_sealers: B256,
     /// Block 0 only: the hash of the canonical genesis document.
     pub genesis: Option<B256>,
-    /// Every later block: the roots of FISCO's proofs.
+    /// The roots of FISCO's Merkle trees over the transactions and receipts. Present in every block except block 0.
     pub proof_roots: Option<ProofRoots>,
-    /// Only the block of a snapshot: a node that begins there cannot count.
+    /// The chain's transaction counts so far. Present only at snapshot heights, because a node that joins from a
+    /// snapshot lacks the earlier blocks and cannot count them.
     pub totals: Option<Totals>,
-    /// Only the block that marks a snapshot.
+    /// The hashes of a recent state snapshot. Present only in the block that commits to that snapshot, a fixed number
+    /// of blocks after it.
     pub snapshot: Option<SnapshotCommitment>,
 }
 
 impl Section {
-    /// The hash that goes into `extraData`.
+    /// Returns the hash of this section, which the block header stores in `extraData`.
     pub fn hash(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(self))
     }
 
-    /// Returns `None` for block 0.
+    /// Returns the node that proposed the block, or `None` for block 0.
     pub fn proposer(&self) -> Option<NodeId> {
         <[u8; 64]>::try_from(&self.proposer[..]).ok().map(NodeId::new)
     }
 }
 
-/// A block as it is proposed, voted on, stored and synchronised. Signatures never enter it.
+/// A block as it is proposed, voted on, stored and synchronised. The sealers' signatures are not part of it; they are
+/// in a separate commit certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
-    /// The hashed header.
+    /// The Ethereum-style header, whose hash is the block hash.
     pub header: Header,
-    /// The section its `extraData` commits to.
+    /// The block fields that Ethereum's header lacks. The header's `extraData` is their hash.
     pub section: Section,
-    /// The transactions in order.
+    /// The block's transactions, in execution order.
     pub transactions: Vec<Arc<Transaction>>,
 }
 
@@ -59,7 +63,8 @@ struct Wire {
     transactions: Body,
 }
 
-/// The raw transactions of a block. Their number is bounded while they are read: an item of one byte takes 32 in memory.
+/// The raw transactions of a block. The decoder limits their number as it reads, because an item of one byte on the
+/// wire takes 32 bytes in memory.
 #[derive(RlpEncodableWrapper)]
 struct Body(Vec<Bytes>);
 
@@ -78,17 +83,18 @@ impl Decodable for Body {
 }
 
 impl Block {
-    /// The block hash: the edition's hash of the header's RLP, as Ethereum clients recompute it in the standard edition.
+    /// Returns the block hash: the hash of the RLP-encoded header. With Keccak-256, Ethereum clients compute the same
+    /// value.
     pub fn hash(&self, hash: HashFn) -> B256 {
         header_hash(&self.header, hash)
     }
 
-    /// The block's height.
+    /// Returns the block's height.
     pub const fn height(&self) -> u64 {
         self.header.number
     }
 
-    /// The bytes of the block on the wire and on disk.
+    /// Encodes the block as RLP, for the network and for storage.
     pub fn encode(&self) -> Vec<u8> {
         let wire = Wire {
             header: self.header.clone(),
@@ -100,8 +106,12 @@ impl Block {
         out
     }
 
-    /// Reads a block: bounded, every transaction decoded, the section bound to the header. The caller must check the
-    /// transactions root of a block from a peer.
+    /// Decodes a block and all its transactions. The caller must still check the transactions root of a block from a
+    /// peer.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input is too long or malformed, or if the header's `extraData` is not the hash of the section.
     pub fn decode(bytes: &[u8], hash: HashFn) -> Result<Self, DecodeError> {
         bounded("a block", bytes, BLOCK_BYTES_MAX)?;
         let mut rest = bytes;
@@ -132,7 +142,7 @@ impl Block {
     }
 }
 
-/// The hash of a header: the edition's hash of its RLP.
+/// Returns the block hash for `header`, by applying `hash` to its RLP encoding.
 pub fn header_hash(header: &Header, hash: HashFn) -> B256 {
     hash(&alloy_rlp::encode(header))
 }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// Holds two seconds' worth, and may go into debt. Times are durations since any fixed moment.
+/// A token bucket that holds up to two seconds' worth of tokens, and whose balance may become negative. Callers pass
+/// the current time as a duration since any fixed instant.
 #[derive(Debug)]
 pub struct Bucket {
     per_second: f64,
@@ -11,7 +12,7 @@ pub struct Bucket {
 }
 
 impl Bucket {
-    /// A full bucket.
+    /// Creates a full bucket that gains `per_second` tokens each second (at least 1).
     pub fn new(per_second: u64, now: Duration) -> Self {
         let per_second = per_second.max(1) as f64;
         Self {
@@ -21,7 +22,8 @@ impl Bucket {
         }
     }
 
-    /// Takes `cost`, below zero if need be, and says how long until it is back at zero.
+    /// Removes `cost` tokens, even if that makes the balance negative. Returns the time until the balance is no longer
+    /// negative, which is zero if there were enough tokens.
     pub fn take(&mut self, cost: usize, now: Duration) -> Duration {
         let earned = now.saturating_sub(self.at).as_secs_f64() * self.per_second;
         self.at = now;
@@ -33,7 +35,7 @@ impl Bucket {
         }
     }
 
-    /// How long until it is back at zero.
+    /// Returns the time until the token balance is no longer negative, without taking any tokens.
     pub fn debt(&mut self, now: Duration) -> Duration {
         self.take(0, now)
     }

@@ -9,7 +9,7 @@ use crate::codec::SEALERS_MAX;
 use crate::recovery::RecoveredHeight;
 use crate::{B256, GroupId, SealerSet};
 
-/// While the sealers stay the same, a checkpoint is replaced only by a block that is at least this much younger.
+/// The minimum difference in block time, in milliseconds, before a newer checkpoint replaces one with the same sealers.
 pub const REFRESH_INTERVAL_MS: u64 = 3_600_000;
 /// The greatest number of recoveries in a checkpoint.
 const RECOVERIES_MAX: usize = 1_024;
@@ -26,7 +26,8 @@ pub struct Checkpoint {
     pub unix_ms: u64,
     /// The sealers of the next block.
     pub sealers: SealerSet,
-    /// The recoveries up to the block, oldest first. The last one determines the signing domain.
+    /// The recoveries (restarts after a loss of quorum) up to this block, oldest first. Consensus signatures cover the
+    /// digest of the last one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recoveries: Vec<RecoveredHeight>,
 }
@@ -37,10 +38,12 @@ pub struct Checkpoint {
 pub struct MalformedCheckpoint(String);
 
 impl Checkpoint {
-    /// Checks the bounds of a checkpoint that has come from outside.
+    /// Checks the bounds of a checkpoint from an untrusted source.
     ///
     /// # Errors
-    /// No chain can have this checkpoint.
+    ///
+    /// Fails if the height or the number of sealers or recoveries is out of range, or if a recovery lies above the
+    /// block.
     pub fn validate(&self) -> Result<(), MalformedCheckpoint> {
         let why = if !(1..1 << 62).contains(&self.height) {
             format!("its height is {}", self.height)
@@ -54,12 +57,13 @@ impl Checkpoint {
         Err(MalformedCheckpoint(why))
     }
 
-    /// Returns whether a chain with these recoveries has given up this block.
+    /// Returns whether one of `recoveries` restarted the chain below this checkpoint's block, and so abandoned it.
     pub fn is_abandoned_by(&self, recoveries: &[RecoveredHeight]) -> bool {
         abandons(recoveries, &self.recoveries, self.height)
     }
 
-    /// Returns whether this checkpoint is higher on the same branch, or is on the branch that has replaced that of `other`.
+    /// Returns whether this checkpoint is more recent than `other`: either it is higher on the same branch of the
+    /// chain, or a recovery has replaced the branch of `other` with its branch.
     pub fn is_newer_than(&self, other: &Self) -> bool {
         if self.recoveries == other.recoveries {
             self.height > other.height
@@ -79,7 +83,8 @@ impl Checkpoint {
     }
 }
 
-/// Returns whether one of `recoveries` abandons the block at `height` of the branch that has the recoveries `branch`.
+/// Returns whether one of `recoveries` restarted the chain below the block at `height`, and so abandoned it. `branch`
+/// lists the recoveries in that block's own history, which do not count.
 fn abandons(recoveries: &[RecoveredHeight], branch: &[RecoveredHeight], height: u64) -> bool {
     recoveries.iter().any(|it| it.height <= height && !branch.contains(it))
 }
@@ -92,17 +97,17 @@ fn abandons(recoveries: &[RecoveredHeight], branch: &[RecoveredHeight], height: 
 pub struct CheckpointFile {
     /// The genesis hash of the group. A node ignores the file of another genesis.
     pub genesis: B256,
-    /// `None` if no block is known. The genesis is then the only checkpoint.
+    /// The block that the node's ledger must contain, or `None` if only the genesis is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<Checkpoint>,
-    /// A height that this very node has had, on the branch of the checkpoint; 0 if none is known. A disk that is behind it is an old
-    /// copy, and lacks votes.
+    /// A height that this node is known to have reached on the checkpoint's branch, or 0 if unknown. A disk below this
+    /// height is an outdated copy, which lacks some of the node's votes.
     #[serde(default)]
     pub seen_height: u64,
 }
 
 impl CheckpointFile {
-    /// Creates a file which says only that the group with this genesis hash has had blocks.
+    /// Creates a file without a checkpoint, which records only that the group with this genesis hash has had blocks.
     pub const fn new(genesis: B256) -> Self {
         Self {
             genesis,
@@ -111,15 +116,16 @@ impl CheckpointFile {
         }
     }
 
-    /// Returns the name of a group's file.
+    /// Returns the name of a group's checkpoint file, `group.N.checkpoint`.
     pub fn name(group: GroupId) -> String {
         format!("group.{group}.checkpoint")
     }
 
-    /// Reads the file's JSON text.
+    /// Parses the JSON text of a checkpoint file.
     ///
     /// # Errors
-    /// The text is not such a file, or its checkpoint fails [`Checkpoint::validate`].
+    ///
+    /// Fails if the text is malformed, or if its checkpoint fails [`Checkpoint::validate`].
     pub fn parse(text: &str) -> Result<Self, MalformedCheckpoint> {
         let file: Self = serde_json::from_str(text).map_err(|error| MalformedCheckpoint(error.to_string()))?;
         file.checkpoint.iter().try_for_each(Checkpoint::validate)?;
@@ -131,8 +137,11 @@ impl CheckpointFile {
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
-    /// Takes a checkpoint that the file's own node has reported, if it [replaces](Checkpoint::replaces) the present one or is the first
-    /// that was seen on this node.
+    /// Updates the file with a checkpoint reported by the node that the file belongs to, and records its height in
+    /// `seen_height`.
+    ///
+    /// Does nothing unless the checkpoint [replaces](Checkpoint::replaces) the stored one, or is the first from this
+    /// node and not older than the stored one.
     pub fn refresh_from_own_node(&mut self, reported: &Checkpoint) {
         let is_due =
             |old: &Checkpoint| reported.replaces(old) || (self.seen_height == 0 && !old.is_newer_than(reported));
@@ -142,7 +151,8 @@ impl CheckpointFile {
         }
     }
 
-    /// Takes a checkpoint that comes from another node, if it [replaces](Checkpoint::replaces) the present one.
+    /// Updates the file with a checkpoint reported by another node, if it [replaces](Checkpoint::replaces) the stored
+    /// one.
     pub fn refresh_from_other_node(&mut self, reported: &Checkpoint) {
         if self.checkpoint.as_ref().is_none_or(|old| reported.replaces(old)) {
             self.seen_height = self.seen_height_after(&reported.recoveries);
@@ -150,7 +160,8 @@ impl CheckpointFile {
         }
     }
 
-    /// Returns [`Self::seen_height`], or 0 if one of these recoveries has abandoned that block.
+    /// Returns the height that the node is known to have reached ([`Self::seen_height`]), or 0 if one of `recoveries`
+    /// has abandoned the block at that height.
     pub fn seen_height_after(&self, recoveries: &[RecoveredHeight]) -> u64 {
         let branch = self.checkpoint.as_ref().map_or(&[][..], |it| &it.recoveries);
         if abandons(recoveries, branch, self.seen_height) {

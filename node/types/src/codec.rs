@@ -1,47 +1,49 @@
 //! Decoding errors, and the bounds on all untrusted input (spec/safety.md 9).
 
-/// The most bytes of transactions that a genesis may allow in a block. With its envelope and its proofs, such a block fits the 8 MiB of
-/// one frame between peers.
+/// The highest limit that a genesis may set on the bytes of transactions in a block. With its header and consensus
+/// proofs, such a block still fits into one 8 MiB network frame.
 pub const BLOCK_CONTENT_BYTES_MAX: usize = 7 * 1024 * 1024;
-/// Bytes of a block beyond its transactions: header, section, and up to four bytes of RLP before each transaction.
+/// The bytes allowed for a block's overhead: the header, the section, and up to four bytes of RLP prefix per
+/// transaction.
 pub const BLOCK_ENVELOPE_BYTES: usize = 64 * 1024 + 4 * BLOCK_TRANSACTIONS_MAX as usize;
-/// Bytes a block may have on the wire, whatever its genesis says.
+/// The maximum size of an encoded block in bytes, in any group.
 pub const BLOCK_BYTES_MAX: usize = BLOCK_CONTENT_BYTES_MAX + BLOCK_ENVELOPE_BYTES;
-/// Transactions a block may have, whatever its genesis or a vote says.
+/// The maximum number of transactions in a block. Neither a genesis nor a vote can exceed it.
 pub const BLOCK_TRANSACTIONS_MAX: u32 = 100_000;
-/// Bytes a transaction may have: the 128 KiB of Ethereum's pools, doubled twice for the code size limit of this ledger.
+/// The maximum size of a transaction in bytes. It is four times the 128 KiB of Ethereum's pools, to fit this ledger's
+/// higher limit on code size.
 pub const TRANSACTION_BYTES_MAX: usize = 512 * 1024;
-/// Sealers a group may have.
+/// The maximum number of sealers in a group.
 pub const SEALERS_MAX: usize = 256;
 
-/// Why bytes from outside are not what they claim to be.
+/// An error from decoding untrusted bytes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// Longer than its bound.
+    /// The input exceeds its size limit.
     #[error("{what} has {found} bytes, at most {accepted} are accepted")]
     TooLong {
-        /// The thing decoded.
+        /// A description of what was being decoded, such as "a block".
         what: &'static str,
-        /// Its length.
+        /// The length of the input, in bytes.
         found: usize,
-        /// Its bound.
+        /// The maximum accepted length, in bytes.
         accepted: usize,
     },
-    /// Not the encoding it should be.
+    /// The input is not a valid encoding.
     #[error("{what} is malformed: {why}")]
     Malformed {
-        /// The thing decoded.
+        /// A description of what was being decoded, such as "a block".
         what: &'static str,
         /// The decoder's error message.
         why: String,
     },
-    /// A transaction type this ledger does not take.
+    /// The transaction has an EIP-2718 type that this ledger does not support.
     #[error("transaction type {0} is not accepted; 0 (legacy), 1 (EIP-2930), 2 (EIP-1559) and 4 (EIP-7702) are")]
     TransactionType(u8),
 }
 
 impl DecodeError {
-    /// A malformed `what`.
+    /// Creates a `Malformed` error. `what` names the thing being decoded, and `why` describes the fault.
     pub fn malformed(what: &'static str, why: impl ToString) -> Self {
         Self::Malformed {
             what,
@@ -50,7 +52,11 @@ impl DecodeError {
     }
 }
 
-/// Refuses what is longer than its bound, before anything is allocated for it.
+/// Checks the length of untrusted input. Decoders call this before they allocate anything.
+///
+/// # Errors
+///
+/// Returns `TooLong`, naming `what`, if there are more than `accepted` bytes.
 pub fn bounded(what: &'static str, bytes: &[u8], accepted: usize) -> Result<(), DecodeError> {
     match bytes.len() {
         found if found > accepted => Err(DecodeError::TooLong { what, found, accepted }),

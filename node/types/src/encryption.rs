@@ -1,32 +1,39 @@
-//! The facts about encryption at rest that node, operator and command line share (ADR 0096).
+//! The file names and status of encryption at rest, shared by the node, the operator and the command lines (ADR 0096).
+//!
+//! A node encrypts its ledgers with a *data key*. That key is stored on disk encrypted ("wrapped") by a *wrapping key*,
+//! which is in a file or in HashiCorp Vault.
 
 use serde::{Deserialize, Serialize};
 
-/// In a node's data folder: its data key, wrapped.
+/// The name of the file, in a node's data folder, that holds the disk encryption key in wrapped (encrypted) form.
 pub const DATA_KEY_FILE: &str = "disk.key";
 
-/// The default of `[storage_security] key_folder`. The files below are in that folder, and are the keys of its Secret.
+/// The default folder for the wrapping key or the Vault credentials (`[storage_security] key_folder`).
 pub const KEY_FOLDER: &str = "encryption";
-/// The wrapping key, as 64 hex digits.
+/// The name of the file with the key that wraps the data key, as 64 hex digits.
 pub const KEY_FILE: &str = "key";
-/// The wrapping key before a rotation. It only unwraps.
+/// The name of the file with the wrapping key from before a key rotation. That key is used only for unwrapping.
 pub const PREVIOUS_FILE: &str = "previous";
-/// The URL of a key of Vault's transit engine, which wraps if there is no [`KEY_FILE`].
+/// The name of the file with the URL of a key in Vault's transit engine. Vault wraps the data key if there is no
+/// [`KEY_FILE`].
 pub const VAULT_FILE: &str = "vault";
-/// Vault's token.
+/// The name of the file with the token for authenticating to Vault.
 pub const TOKEN_FILE: &str = "token";
-/// The certificates (PEM) against which Vault's is verified, in place of the system's.
+/// The name of an optional PEM file with CA certificates that verify the Vault server, instead of the system's.
 pub const CA_FILE: &str = "ca.crt";
+/// The names of all files in the key folder. They are also the keys of the Kubernetes Secret that supplies them.
 pub const FILES: &[&str] = &[KEY_FILE, PREVIOUS_FILE, VAULT_FILE, TOKEN_FILE, CA_FILE];
 
-/// `encryption` in the answer of `althing_status`.
+/// The state of a node's disk encryption. `althing_status` reports it as `encryption`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EncryptionStatus {
-    /// `AES-256-GCM` or `SM4-GCM`; none while the node waits for its key.
+    /// The cipher in use, `AES-256-GCM` or `SM4-GCM`, or `None` while the node waits for its key.
     pub cipher: Option<String>,
-    /// The key that wraps the data key on the disk, such as `vault:v2` or `secret:9f86d081`; none while the node waits.
+    /// Identifies the key that wraps the data key on disk, such as `vault:v2` or `secret:9f86d081`. `None` while the
+    /// node waits for its key.
     pub wrapped_by: Option<String>,
-    /// Why the node waits, or why it would after a restart; with the remedy.
+    /// Why the node cannot obtain its data key, or could not after a restart, and how to fix that. `None` if there is
+    /// no problem.
     pub problem: Option<String>,
 }

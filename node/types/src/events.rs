@@ -1,4 +1,4 @@
-//! What a group tells its clients about blocks and transactions.
+//! The notifications about blocks and transactions that a group sends to its clients.
 
 use crate::B256;
 
@@ -9,26 +9,28 @@ pub enum GroupEvent {
     Committed { height: u64, hash: B256 },
     /// A transaction entered the pool.
     Pending(B256),
-    /// The group has stopped on this node; nothing follows.
+    /// The group has stopped on this node. This is the last event.
     Stopped,
 }
 
-/// Why the pool dropped a transaction that it had accepted. The texts answer a request for the receipt.
+/// Why the pool dropped a transaction that it had accepted. A client that requests the receipt gets the variant's
+/// message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Dropped {
-    /// It waited longer than `txs_expiration_time`.
+    /// The transaction waited in the pool for longer than `txs_expiration_time`.
     #[error(
         "the transaction waited too long and was dropped from this node's pool; another node may still include it, so check the account's \
          nonce, and send the same bytes again"
     )]
     Expired,
-    /// Something other than a transaction with that nonce used it.
+    /// The transaction's nonce was consumed by an EIP-7702 authorisation or a contract creation, rather than by a
+    /// transaction.
     #[error(
         "the transaction was dropped: its nonce was used by an authorisation (EIP-7702), or by a contract's creation in the account's \
          name; sign it again with the next nonce"
     )]
     NonceUsed,
-    /// It, or an earlier one of its account, has become invalid.
+    /// The transaction, or an earlier one from the same account, has become invalid.
     #[error(
         "the transaction was dropped from this node's pool: it or an earlier one of its account has become invalid, usually because the \
          balance no longer covers its value; check the account's nonce and balance, and send the same bytes again"

@@ -1,17 +1,19 @@
 //! The faults that a consensus protocol tolerates, and the quorum that follows from them (spec/ledger.md 1).
 
-/// [`crate::genesis::ConsensusKind::fault_model`] gives that of a group.
+/// The kind of sealer failure that a consensus protocol tolerates, which determines its quorum.
+/// [`crate::genesis::ConsensusKind::fault_model`] returns the model of each protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FaultModel {
-    /// A faulty sealer may send anything. It is the default because its quorum is never the smaller one.
+    /// A faulty sealer may send arbitrary messages. This is the default, because its quorum is never smaller than that
+    /// of `Crash`.
     #[default]
     Byzantine,
-    /// A faulty sealer only stops.
+    /// A faulty sealer may stop, but never sends false messages.
     Crash,
 }
 
 impl FaultModel {
-    /// `⌊(n−1)/3⌋` of n sealers for Byzantine faults, `⌊(n−1)/2⌋` for crashes.
+    /// Returns how many of n `sealers` may be faulty: `⌊(n−1)/3⌋` for Byzantine faults, and `⌊(n−1)/2⌋` for crashes.
     pub const fn faults_tolerated(self, sealers: usize) -> usize {
         match self {
             Self::Byzantine => sealers.saturating_sub(1) / 3,
@@ -19,7 +21,8 @@ impl FaultModel {
         }
     }
 
-    /// How many of those faulty sealers may send false messages.
+    /// Returns how many of the `sealers` may send false messages without breaking the protocol. This is 0 in the crash
+    /// model.
     pub const fn liars_tolerated(self, sealers: usize) -> usize {
         match self {
             Self::Byzantine => self.faults_tolerated(sealers),
@@ -27,7 +30,8 @@ impl FaultModel {
         }
     }
 
-    /// The number of sealers that must agree. It is 1 for an empty set, which therefore decides nothing.
+    /// Returns how many of the `sealers` must agree on a block. The result is 1 for an empty set, which can therefore
+    /// never decide.
     pub const fn quorum(self, sealers: usize) -> usize {
         match sealers {
             0 => 1,

@@ -1,4 +1,4 @@
-//! FISCO BCOS 2.x's own transaction: 13 RLP items, the first ten of which are signed.
+//! The transaction format of FISCO BCOS 2.x: an RLP list of 13 items, the first ten of which are signed.
 //!
 //! ```text
 //! [randomid, gasPrice, gas, blockLimit, to, value, data, chainId, groupId, extraData,  v, r, s]
@@ -6,10 +6,11 @@
 //!  └────────────────────────────────── transaction hash ─────────────────────────────────────┘
 //! ```
 //!
-//! It has no account nonce: `randomid` makes it unlike every other one of its sender, and `blockLimit` is the last block that may hold it.
-//! No other transaction is a list of 13 items: Ethereum's legacy one has nine, and a typed one is no list.
+//! The format has no account nonce. To prevent replay, `randomid` distinguishes a sender's transactions, and
+//! `blockLimit` is the last block that may include the transaction. The number of items identifies the format:
+//! Ethereum's legacy transactions have nine, and typed transactions are not lists.
 //!
-//! Invariant: what is decoded encodes to the same bytes, so that one transaction has one hash.
+//! Invariant: a decoded transaction encodes to the same bytes again, so that each transaction has exactly one hash.
 
 use alloy_primitives::TxKind;
 use alloy_rlp::{Decodable, Encodable, RlpEncodable};
@@ -17,9 +18,9 @@ use alloy_rlp::{Decodable, Encodable, RlpEncodable};
 use crate::codec::{TRANSACTION_BYTES_MAX, bounded};
 use crate::{Address, B256, Bytes, DecodeError, HashFn, U256};
 
-/// Bytes of data for people. No gas pays for them.
+/// The maximum size in bytes of a FISCO transaction's free-form `extraData`, which costs no gas.
 pub const EXTRA_DATA_BYTES_MAX: usize = 64 * 1024;
-/// Items of the list.
+/// The number of items in the RLP list of a FISCO transaction.
 const ITEMS: usize = 13;
 /// The offset of `v` in a recoverable signature, as in Ethereum before EIP-155.
 const V_BASE: u8 = 27;
@@ -29,34 +30,35 @@ const WHAT: &str = "a FISCO transaction";
 /// An unsigned FISCO transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable)]
 pub struct FiscoRequest {
-    /// A number that no other transaction of the sender has, as far back as block limits reach.
+    /// A random number that prevents replay in place of a nonce. A sender cannot reuse it within `BLOCK_LIMIT_BLOCKS`
+    /// blocks.
     pub random_id: U256,
-    /// The offered price, which is never charged.
+    /// The offered gas price, which is never charged.
     pub gas_price: U256,
     /// The requested gas limit. The group's limit per transaction applies instead.
     pub gas: U256,
-    /// The last block that may hold it.
+    /// The height of the last block that may include this transaction.
     pub block_limit: u64,
-    /// The contract, or a creation.
+    /// The address to call, or `Create` to deploy a contract.
     pub to: TxKind,
-    /// The value sent.
+    /// The value to transfer, in wei.
     pub value: U256,
-    /// The input, or the initialisation code.
+    /// The call data, or the initialisation code of a new contract.
     pub input: Bytes,
     /// The consortium's chain id.
     pub chain_id: u64,
     pub group_id: u64,
-    /// For people; the ledger does not read it.
+    /// Free-form data for applications, which the ledger does not interpret.
     pub extra_data: Bytes,
 }
 
 impl FiscoRequest {
-    /// The hash of the RLP-encoded request.
+    /// Returns the hash that the sender signs, which covers the RLP encoding of this request.
     pub fn signing_hash(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(self))
     }
 
-    /// The transaction with its signature.
+    /// Combines this request with its signature into a transaction.
     pub const fn signed(self, signature: FiscoSignature) -> FiscoTransaction {
         FiscoTransaction {
             request: self,
@@ -65,32 +67,35 @@ impl FiscoRequest {
     }
 }
 
-/// How far a block limit may be ahead of the newest block where a transaction is taken: FISCO's 1000.
+/// The maximum distance between the newest block and the `blockLimit` (expiry height) of an accepted FISCO transaction.
+/// FISCO uses the same value.
 pub const BLOCK_LIMIT_BLOCKS: u64 = 1_000;
 
-/// The last three items. Which form an edition takes is its suite's to judge.
+/// The signature of a FISCO transaction. It carries either a recovery byte or the public key; the edition's
+/// cryptographic suite decides which form is valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FiscoSignature {
-    /// One byte, 27 or 28, of a signature that its key is recovered from; or the 64 bytes of the public key.
+    /// Either one recovery byte, 27 or 28, or the signer's 64-byte public key.
     pub v: Bytes,
     pub r: U256,
     pub s: U256,
 }
 
 impl FiscoSignature {
-    /// A signature that its key is recovered from.
+    /// Creates a signature from which the signer's public key can be recovered. `odd_y` is the recovery bit.
     pub fn recoverable(r: U256, s: U256, odd_y: bool) -> Self {
         let v = Bytes::copy_from_slice(&[V_BASE + u8::from(odd_y)]);
         Self { v, r, s }
     }
 
-    /// A signature beside its key, as in the SM edition.
+    /// Creates a signature that carries the signer's public key, as the SM edition requires.
     pub fn with_key(r: U256, s: U256, public_key: &[u8; 64]) -> Self {
         let v = Bytes::copy_from_slice(public_key);
         Self { v, r, s }
     }
 
-    /// The parity of the curve point's y, where the key is recovered.
+    /// Returns the recovery bit (whether the curve point's y is odd), or `None` if the signature carries a public key
+    /// instead.
     pub fn odd_y(&self) -> Option<bool> {
         match self.v[..] {
             [v] => Some(v != V_BASE),
@@ -98,7 +103,7 @@ impl FiscoSignature {
         }
     }
 
-    /// The public key, where it is said.
+    /// Returns the public key that the signature carries, or `None` for a recoverable signature.
     pub fn public_key(&self) -> Option<[u8; 64]> {
         self.v[..].try_into().ok()
     }
@@ -129,7 +134,7 @@ struct Wire {
 }
 
 impl FiscoTransaction {
-    /// The bytes that travel and are hashed.
+    /// Encodes the transaction as RLP. These bytes are sent over the network, and their hash is the transaction hash.
     pub fn encode(&self) -> Bytes {
         let request = self.request.clone();
         let signature = &self.signature;
@@ -153,7 +158,11 @@ impl FiscoTransaction {
         out.into()
     }
 
-    /// Reads a transaction, and nothing but the one encoding it has. The signature is not checked here.
+    /// Decodes a FISCO transaction without verifying its signature.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input is too long, malformed or not in the canonical encoding.
     pub fn decode(raw: &[u8]) -> Result<Self, DecodeError> {
         bounded(WHAT, raw, TRANSACTION_BYTES_MAX)?;
         let mut after = raw;
@@ -198,12 +207,12 @@ impl FiscoTransaction {
         }
     }
 
-    /// Whether it creates a contract.
+    /// Returns whether the transaction creates a contract.
     pub const fn is_creation(&self) -> bool {
         self.request.to.is_create()
     }
 
-    /// The contract it calls.
+    /// Returns the address that the transaction calls, or `None` if it creates a contract.
     pub fn to(&self) -> Option<Address> {
         self.request.to.to().copied()
     }
@@ -213,12 +222,13 @@ fn item<T: Decodable>(rest: &mut &[u8], name: &'static str) -> Result<T, DecodeE
     T::decode(rest).map_err(|error| DecodeError::malformed(WHAT, format!("{name}: {error}")))
 }
 
-/// Whether these bytes can be a FISCO transaction and nothing else: a list of 13 items.
+/// Returns whether `raw` is an RLP list of 13 items, which distinguishes a FISCO transaction from all Ethereum formats.
 pub fn is_fisco(raw: &[u8]) -> bool {
     items(raw) == Some(ITEMS)
 }
 
-/// The randomid of a FISCO transaction, read without the rest; none of any other bytes.
+/// Returns the `randomid` of an encoded FISCO transaction without decoding the other fields, or `None` if `raw` is not
+/// one.
 pub fn random_id(raw: &[u8]) -> Option<U256> {
     if !is_fisco(raw) {
         return None;
@@ -228,7 +238,7 @@ pub fn random_id(raw: &[u8]) -> Option<U256> {
     U256::decode(&mut rest).ok()
 }
 
-/// How many items a list has, as far as it matters; none where the bytes are no list or a broken one.
+/// Counts the items of an RLP list, stopping at `ITEMS + 1`. Returns `None` if `raw` is not a well-formed list.
 fn items(raw: &[u8]) -> Option<usize> {
     let mut after = raw;
     let mut rest = alloy_rlp::Header::decode_bytes(&mut after, true).ok()?;

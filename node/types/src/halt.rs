@@ -2,36 +2,37 @@
 
 use std::str::FromStr;
 
-/// The class of a fault, which decides the remedy.
+/// The kind of fault that has halted a group on a node or keeps it from starting. It determines the remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HaltCause {
-    /// ENOSPC or EDQUOT. The data are intact, and the node retries.
+    /// The disk or its quota is full (ENOSPC or EDQUOT). The data are intact, and the node retries.
     DiskFull,
-    /// EROFS, EACCES or EPERM. The data are intact.
+    /// The disk is read-only, or access is denied (EROFS, EACCES or EPERM). The data are intact.
     DiskReadOnly,
-    /// EMFILE or ENFILE. The node retries.
+    /// No file descriptors are left (EMFILE or ENFILE). The node retries.
     TooManyOpenFiles,
-    /// Another process holds the ledger. The node retries.
+    /// Another process has locked the ledger. The node retries.
     Locked,
     /// The ledger or the vote log is damaged, or belongs to another node or group.
     Storage,
-    /// The store cannot be reached, or is full. The node retries.
+    /// The external database is unreachable or full. The node retries.
     StoreUnavailable,
-    /// The store refuses the connection's credentials, or its settings can lose commits. The node retries.
+    /// The external database rejects the credentials, or is configured so that it could lose commits. The node retries.
     StoreRefused,
-    /// Another process has claimed the store. This one never claims it again.
+    /// Another process has taken ownership of the external database. This process never claims it again.
     Fenced,
     /// The node encrypts its disk, and does not have its data key yet. The data are intact, and the node retries.
     KeyUnavailable,
-    /// Another version of the program wrote the ledger. The data are intact.
+    /// The ledger has a storage format from another version of the program. The data are intact.
     Format,
     /// The next block has a protocol version that this program does not support. The data are intact.
     ProtocolVersion,
-    /// The group's files are refused.
+    /// The group's configuration files are invalid.
     Configuration,
-    /// The ledger or the database has another chain than the checkpoint or the installed recovery.
+    /// The chain in the ledger or external database contradicts the trusted checkpoint or the installed recovery
+    /// document.
     Checkpoint,
-    /// A certified block has another result on this node.
+    /// Executing a certified block on this node gave a different result than its header states.
     Divergence,
     /// A bug, such as a panic.
     Internal,
@@ -56,6 +57,7 @@ impl HaltCause {
         Self::Internal,
     ];
 
+    /// Returns the stable identifier of this cause, as it appears in logs.
     pub const fn name(self) -> &'static str {
         match self {
             Self::DiskFull => "disk_full",

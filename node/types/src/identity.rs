@@ -9,29 +9,29 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId([u8; 64]);
 
-/// Why a text is not a nodeID.
+/// An error from parsing a nodeID.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NodeIdError {
     /// The text is not 128 characters long.
     #[error("a nodeID has 128 hex digits, found {0} characters")]
     Length(usize),
-    /// The text holds something else than hex digits.
+    /// The text contains this character, which is not a hex digit.
     #[error("a nodeID has hex digits only, found {0:?}")]
     Digit(char),
 }
 
 impl NodeId {
-    /// The identity with this public key (X‖Y, big-endian).
+    /// Creates a nodeID from a public key (X‖Y, big-endian).
     pub const fn new(public_key: [u8; 64]) -> Self {
         Self(public_key)
     }
 
-    /// The public key X‖Y.
+    /// Returns the node's public key, X‖Y.
     pub const fn as_bytes(&self) -> &[u8; 64] {
         &self.0
     }
 
-    /// The first eight hex digits, for logs and tables.
+    /// Returns the first eight hex digits of the nodeID, for logs and tables.
     pub fn short(&self) -> String {
         hex::encode(self.0.get(..4).unwrap_or_default())
     }
@@ -40,7 +40,7 @@ impl NodeId {
 impl FromStr for NodeId {
     type Err = NodeIdError;
 
-    /// Accepts upper and lower case, as FISCO does; a leading `0x` is not part of a nodeID.
+    /// Parses 128 hex digits in upper or lower case, as FISCO does. A `0x` prefix is rejected.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if let Some(bad) = text.chars().find(|c| !c.is_ascii_hexdigit()) {
             return Err(NodeIdError::Digit(bad));
@@ -82,7 +82,7 @@ impl<'de> Deserialize<'de> for NodeId {
 #[serde(try_from = "u32", into = "u32")]
 pub struct GroupId(u16);
 
-/// A number that is no group id.
+/// The error for a group id outside the range 1 to 32767.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a group id is 1 to 32767, found {0}")]
 pub struct GroupIdError(pub u32);
@@ -91,7 +91,7 @@ impl GroupId {
     /// The largest group id.
     pub const MAX: u32 = 32_767;
 
-    /// The id as a number.
+    /// Returns the group id as a number.
     pub const fn get(self) -> u32 {
         self.0 as u32
     }

@@ -1,19 +1,20 @@
 //! The two connections between a pair of nodes.
 
-/// One of the two connections of a pair of nodes, so that megabytes of sync never stand before a vote.
+/// One of the two connections between a pair of nodes. They are separate so that large block transfers never delay a
+/// consensus vote.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Lane {
-    /// Votes and proposals. A full queue drops its oldest frame.
+    /// The connection for votes and proposals. When its queue is full, the oldest frame is dropped.
     Consensus,
-    /// Sync and gossip. A full queue drops the new frame.
+    /// The connection for block sync and transaction gossip. When its queue is full, the new frame is dropped.
     Bulk,
 }
 
 impl Lane {
-    /// Both lanes, in the order they are dialled.
+    /// Both connections to a peer, in the order in which they are opened.
     pub const ALL: [Self; 2] = [Self::Consensus, Self::Bulk];
 
-    /// The name of this lane in metrics and logs.
+    /// Returns the name of this connection type in metrics and logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Consensus => "consensus",

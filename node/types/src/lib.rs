@@ -1,13 +1,26 @@
-//! The types that all crates of the ledger share: identities, blocks, transactions, receipts, certificates, genesis and
-//! configuration files.
+//! The data types that the node, the operator and the command lines share: identities, blocks, transactions,
+//! configuration files and statuses.
 //!
 //! ```text
 //! genesis, config files ──parse/render──▶ Genesis, NodeConfig, GroupConfig
 //! wire bytes ──decode (bounded)──▶ Block, Transaction, CommitCertificate ──encode──▶ wire bytes
 //! ```
 //!
-//! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is needed
-//! the caller passes its edition's [`HashFn`].
+//! # Modules
+//!
+//! - Chain data: `block`, `transaction`, `fisco` (FISCO's transaction format), `receipt`, `certificate`, `proof`
+//!   (FISCO's Merkle trees) and `state`. `codec` has their size limits and decoding errors.
+//! - Consensus and membership: `identity`, `sealers`, `fault_model` (quorums), `steps` (Aura's schedule), `permissions`
+//!   and `recovery` (restarting a group that has lost its quorum).
+//! - History: `snapshot`, `checkpoint` and `available_range` (the old blocks that a node still has).
+//! - Configuration: `genesis` and `config`, which are built on `ini_file`. `backup`, `encryption` and `store` (external
+//!   databases) have the file names and status of those features.
+//! - The client interface: `call`, `query`, `events`, `status`, `halt` and `rpc_code`.
+//! - Traffic: `lane` (the two connections between peers) and `bucket` (rate limiting).
+//! - `text` makes untrusted text safe to show in errors, logs and terminals.
+//!
+//! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is
+//! needed, the caller passes its edition's [`HashFn`].
 
 pub mod available_range;
 pub mod backup;
@@ -64,5 +77,6 @@ pub use state::{Account, ChangeSet, StateError, StateReader};
 pub use steps::Steps;
 pub use transaction::{RecoveredTransaction, Transaction};
 
-/// The hash of transactions, blocks, receipts and state in this ledger's edition (Keccak-256 or SM3).
+/// The hash function for transactions, blocks, receipts and state: Keccak-256 in the standard edition, SM3 in the SM
+/// edition.
 pub type HashFn = fn(&[u8]) -> B256;

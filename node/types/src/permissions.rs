@@ -1,6 +1,6 @@
-//! A group's three permissions and those who have them (docs/permissions.md).
+//! A group's three permissions (read, send and deploy) and the *grantees* that hold them (docs/permissions.md).
 //!
-//! Manifests, genesis files, votes and the console write a grantee in the same way, as `kind/name`.
+//! Manifests, genesis files, votes and the console all write a grantee as `kind/name`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -13,25 +13,27 @@ use crate::text::shortened;
 /// The number of characters of invalid input that an error quotes.
 const QUOTED_CHARS_MAX: usize = 160;
 
-/// The text of a permission without grantees.
+/// The text form of an empty list of grantees.
 const NOBODY: &str = "nobody";
-/// The longest common name of a certificate (RFC 5280).
+/// The maximum length in bytes of a certificate's common name (RFC 5280).
 const NAME_BYTES_MAX: usize = 64;
 
-/// The numbers are part of the state.
+/// A kind of access to a group that its committee can restrict. The discriminants are stored in the chain state, and
+/// must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Permission {
-    /// To ask a node anything about the group.
+    /// Permission to query a node about the group.
     Read = 0,
-    /// To sign transactions and authorisations.
+    /// Permission to send transactions and to sign EIP-7702 authorisations.
     Send = 1,
-    /// To create contracts and tables, and to set delegations.
+    /// Permission to create contracts and tables, and to set EIP-7702 delegations.
     Deploy = 2,
 }
 
 impl Permission {
     pub const ALL: [Self; 3] = [Self::Read, Self::Send, Self::Deploy];
 
+    /// Returns the permission's name: `read`, `send` or `deploy`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Read => "read",
@@ -40,11 +42,12 @@ impl Permission {
         }
     }
 
+    /// Returns the permission with this discriminant, if there is one.
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number)).copied()
     }
 
-    /// The forms of its grantees, for messages.
+    /// Returns a description of the grantees that are valid for this permission, for error messages.
     const fn accepted(self) -> &'static str {
         match self {
             Self::Read => "everybody, agency/NAME or certificate/AGENCY/NAME",
@@ -71,7 +74,7 @@ impl FromStr for Permission {
     }
 }
 
-/// Why a text is no permission, or no list of its grantees.
+/// An error from parsing a permission name or a list of grantees.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PermissionError {
     #[error("found {0:?}; accepted: read, send or deploy")]
@@ -86,26 +89,31 @@ pub enum PermissionError {
     TooLong,
 }
 
-/// One entry of a permission.
+/// A client, an account or a set of them to which a permission is granted.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Grantee {
     Everybody,
-    /// Every client whose certificate this agency has issued, by the name that the registrar has signed.
+    /// Every client whose certificate this agency has issued. The name is that in the agency's own certificate.
     Agency(String),
-    /// An agency chooses the names of its certificates, so a name means nothing without it.
+    /// The client certificate with this name from this agency. The agency is needed because each agency names its
+    /// certificates freely.
     Certificate {
         agency: String,
         name: String,
     },
     Account(Address),
-    /// An account or contract, and all accounts on its own list.
+    /// An account or contract, together with all accounts on the list that it maintains.
     Administrator(Address),
     /// A contract that may create contracts for any signer.
     Factory(Address),
 }
 
 impl Grantee {
-    /// Reads an entry of this permission.
+    /// Parses one grantee, such as `account/0x…` or `everybody`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text is malformed, or if this kind of grantee cannot hold `permission`.
     pub fn parse(permission: Permission, text: &str) -> Result<Self, PermissionError> {
         let found = Self::of_text(text).filter(|grantee| grantee.fits(permission));
         found.ok_or_else(|| PermissionError::Grantee {
@@ -148,7 +156,8 @@ impl Grantee {
         }
     }
 
-    /// An address after the number of its kind, which is no letter; else the text.
+    /// Encodes the grantee for storage: an address as a tag byte and 20 bytes, and any other grantee as its text. The
+    /// tags are not letters, so the two forms cannot be confused.
     fn to_bytes(&self) -> Vec<u8> {
         let (kind, address) = match self {
             Self::Account(address) => (0, address),
@@ -182,7 +191,7 @@ impl fmt::Display for Grantee {
     }
 }
 
-/// The voted entries of one permission. The default is everybody. Clones share the entries.
+/// The set of grantees that hold one permission. The default is everybody. Cloning is cheap.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Grantees(Arc<BTreeSet<Grantee>>);
 
@@ -193,11 +202,17 @@ impl Default for Grantees {
 }
 
 impl Grantees {
+    /// The maximum number of grantees of one permission.
     pub const COUNT_MAX: usize = 128;
-    /// They lie in the governance value, which every vote and proof of life reads (ADR 0076). All entries fit if they are addresses.
+    /// The maximum encoded size of one permission's grantees, in bytes; `COUNT_MAX` addresses fit. The limit is low
+    /// because grantees are part of the governance state, which every vote and liveness attestation reads (ADR 0076).
     pub const BYTES_MAX: usize = 3_072;
 
-    /// Repeats count once. Fails only for the size.
+    /// Creates a set of grantees, ignoring duplicates.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the set exceeds `COUNT_MAX` or `BYTES_MAX`.
     pub fn new(entries: impl IntoIterator<Item = Grantee>) -> Result<Self, PermissionError> {
         let entries: BTreeSet<_> = entries.into_iter().collect();
         let bytes: usize = entries.iter().map(|entry| entry.to_bytes().len()).sum();
@@ -207,7 +222,11 @@ impl Grantees {
         Ok(Self(Arc::new(entries)))
     }
 
-    /// Reads entries that commas separate, or `nobody`.
+    /// Parses a comma-separated list of grantees, or `nobody` for the empty set.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an entry is invalid for `permission`, or if the list is too long.
     pub fn parse(permission: Permission, text: &str) -> Result<Self, PermissionError> {
         if text == NOBODY {
             return Self::new([]);
@@ -223,11 +242,13 @@ impl Grantees {
         &self.0
     }
 
+    /// Returns whether the permission is granted to everybody.
     pub fn is_open(&self) -> bool {
         self.0.contains(&Grantee::Everybody)
     }
 
-    /// Whether an entry names the verified certificate with this issuer and name.
+    /// Returns whether the set lists the agency `issuer`, or its certificate named `client`. The caller must have
+    /// verified the certificate. `Everybody` does not count as a match.
     pub fn name_client(&self, issuer: &str, client: &str) -> bool {
         self.0.iter().any(|grantee| match grantee {
             Grantee::Agency(agency) => agency == issuer,
@@ -236,13 +257,14 @@ impl Grantees {
         })
     }
 
-    /// The form in which they are stored and hashed.
+    /// Encodes the grantees as the RLP list that is stored and hashed.
     pub fn to_bytes(&self) -> Vec<u8> {
         let entries = self.0.iter().map(|entry| crate::Bytes::from(entry.to_bytes()));
         alloy_rlp::encode(entries.collect::<Vec<_>>())
     }
 
-    /// Reads [`Self::to_bytes`]. It also accepts unsorted and repeated entries.
+    /// Decodes the output of [`Self::to_bytes`], also accepting unsorted and repeated entries. Returns `None` if the
+    /// input is malformed or too long.
     pub fn of_bytes(bytes: &[u8]) -> Option<Self> {
         if bytes.len() > 2 * Self::BYTES_MAX {
             return None;
@@ -254,7 +276,7 @@ impl Grantees {
 }
 
 impl fmt::Display for Grantees {
-    /// As [`Self::parse`] reads them.
+    /// Writes the grantees in the form that [`Self::parse`] reads: separated by commas, or `nobody`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let entries: Vec<_> = self.0.iter().map(ToString::to_string).collect();
         if entries.is_empty() {
@@ -265,20 +287,22 @@ impl fmt::Display for Grantees {
     }
 }
 
-/// The grantees of all three permissions. By default everybody has each.
+/// The grantees of a group's read, send and deploy permissions. By default, everybody has all three.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Permissions([Grantees; 3]);
 
 impl Permissions {
+    /// Returns the grantees of a permission.
     pub const fn get(&self, permission: Permission) -> &Grantees {
         &self.0[permission as usize]
     }
 
+    /// Replaces the grantees of a permission.
     pub fn set(&mut self, permission: Permission, grantees: Grantees) {
         self.0[permission as usize] = grantees;
     }
 
-    /// Those that differ from the default.
+    /// Returns the permissions whose grantees differ from the default (everybody), each with its grantees.
     pub fn stated(&self) -> impl Iterator<Item = (Permission, &Grantees)> {
         let all = Permission::ALL.into_iter().zip(&self.0);
         all.filter(|(_, grantees)| !grantees.is_open() || grantees.0.len() > 1)

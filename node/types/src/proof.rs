@@ -1,6 +1,7 @@
 //! FISCO's Merkle trees over the transactions and the receipts of a block (spec/ledger.md 2).
 //!
-//! A leaf is `rlp(index) ‖ hash`. A node is the hash of up to sixteen children in a row, and the root is the hash of the last one left.
+//! A leaf is `rlp(index) ‖ hash`. An inner node is the hash of up to sixteen consecutive children. When a level has
+//! only one node, that node is hashed once more to give the root.
 
 use std::ops::Range;
 
@@ -10,31 +11,34 @@ use crate::{Address, B256, Bloom, Bytes, HashFn, Log, Receipt, Transaction};
 
 const CHILDREN: usize = 16;
 
-/// The roots that FISCO's methods show as `transactionsRoot` and `receiptsRoot`.
+/// The roots of a block's two FISCO Merkle trees, which FISCO's RPC methods return as `transactionsRoot` and
+/// `receiptsRoot`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct ProofRoots {
     pub transactions: B256,
     pub receipts: B256,
 }
 
-/// The fields of a receipt that FISCO's hash covers, in its order. Clients must be shown exactly these values.
+/// The receipt fields that FISCO's receipt hash covers, in hashing order. RPC responses must contain exactly these
+/// values, so that clients can recompute the hash.
 #[derive(Clone, Copy, Debug, RlpEncodable)]
 pub struct FiscoReceipt<'a> {
-    /// The state root of its block.
+    /// The state root of the block that contains the transaction.
     pub root: B256,
     pub gas_used: u64,
-    /// Zero if it created no contract.
+    /// The address of the created contract, or zero if the transaction created none.
     pub contract_address: Address,
     pub logs_bloom: &'a Bloom,
     pub status: u32,
     pub output: &'a Bytes,
-    /// Zero in FISCO's format, whose sender does not decide on the gas.
+    /// The transaction's unused gas. Always zero for FISCO transactions, whose sender does not set the effective gas
+    /// limit.
     pub remain_gas: u64,
     pub logs: &'a Vec<Log>,
 }
 
 impl<'a> FiscoReceipt<'a> {
-    /// The receipt of a transaction in the block with this state root.
+    /// Collects the hashed fields of a transaction's receipt. `root` is the state root of its block.
     pub fn new(transaction: &Transaction, receipt: &'a Receipt, root: B256) -> Self {
         let gas_limit = transaction.gas_limit().unwrap_or_default();
         Self {
@@ -50,28 +54,28 @@ impl<'a> FiscoReceipt<'a> {
     }
 }
 
-/// The siblings of a node. The next node is the hash of `left ‖ node ‖ right`.
+/// One level of a Merkle proof: the siblings on either side of a node. The parent is the hash of `left ‖ node ‖ right`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProofStep {
     pub left: Vec<Vec<u8>>,
     pub right: Vec<Vec<u8>>,
 }
 
-/// A whole tree, in about 34 bytes for each leaf.
+/// A complete FISCO Merkle tree, from which proofs can be generated. It takes about 34 bytes of memory per leaf.
 #[derive(Clone, Debug)]
 pub struct ProofTree {
-    /// The hashes of the items, then each level of nodes, without the last one left.
+    /// The levels of the tree from the bottom up, starting with the items' hashes. The single top node is omitted.
     levels: Vec<Vec<B256>>,
     root: B256,
 }
 
 impl ProofTree {
-    /// The tree over a block's transactions.
+    /// Builds the Merkle tree over a block's transactions.
     pub fn of_transactions<'a>(transactions: impl Iterator<Item = &'a Transaction>, hash: HashFn) -> Self {
         Self::new(transactions.map(Transaction::hash).collect(), hash)
     }
 
-    /// The tree over the receipts of the block with this state root.
+    /// Builds the Merkle tree over a block's receipts. Each receipt's hash also covers the block's `state_root`.
     pub fn of_receipts<'a>(
         transactions: impl Iterator<Item = &'a Transaction>,
         receipts: &[Receipt],
@@ -110,7 +114,7 @@ impl ProofTree {
         self.root
     }
 
-    /// The steps from the leaf with this index to the root. The last has no siblings.
+    /// Returns the Merkle proof for the leaf at `index`, from the leaf to the root. The last step has no siblings.
     pub fn proof(&self, mut index: usize) -> Vec<ProofStep> {
         let steps = self.levels.iter().enumerate().map(|(depth, level)| {
             let node = |index| {
@@ -130,7 +134,7 @@ impl ProofTree {
     }
 }
 
-/// The nodes of a level that have the same parent as this one.
+/// Returns the indexes of the nodes in `level` that share a parent with the node at `index`, including that node.
 fn siblings(level: &[B256], index: usize) -> Range<usize> {
     let first = index - index % CHILDREN;
     first..level.len().min(first + CHILDREN)

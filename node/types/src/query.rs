@@ -100,7 +100,7 @@ pub struct TransactionLocation {
     pub block_hash: B256,
     /// The block's time, seconds since 1970.
     pub timestamp: u64,
-    /// The position in the block.
+    /// The transaction's index in the block.
     pub index: u64,
 }
 

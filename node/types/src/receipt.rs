@@ -6,39 +6,39 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 
 use crate::{Address, Bloom, Bytes, DecodeError, Log};
 
-/// The receipt of one transaction, with what clients ask for beside Ethereum's consensus fields.
+/// The result of an executed transaction: Ethereum's consensus fields, and further fields that clients request.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Receipt {
-    /// The EIP-2718 type of its transaction.
+    /// The EIP-2718 type of the transaction.
     pub transaction_type: u8,
-    /// FISCO's status number; 0 is success, 22 a revert (`reference`: FISCO's receipt status table).
+    /// The outcome as a code from FISCO's receipt status table, for example 0 for success and 22 for a revert.
     pub status: u32,
     /// Gas used by this transaction alone.
     pub gas_used: u64,
-    /// Gas used in the block up to and including it.
+    /// The gas used in the block up to and including this transaction.
     pub cumulative_gas_used: u64,
-    /// Events, in order.
+    /// The logs (events) that the transaction emitted, in order.
     pub logs: Vec<Log>,
-    /// The bloom of the events.
+    /// The Bloom filter over the addresses and topics of the logs.
     pub logs_bloom: Bloom,
-    /// The contract it created; empty bytes in the encoding when it created none.
+    /// The address of the contract that the transaction created, or empty if it created none.
     pub contract: Bytes,
     /// The return data or the revert data.
     pub output: Bytes,
 }
 
 impl Receipt {
-    /// Whether the transaction succeeded.
+    /// Returns whether the transaction succeeded.
     pub const fn succeeded(&self) -> bool {
         self.status == 0
     }
 
-    /// The contract this transaction created.
+    /// Returns the address of the contract that the transaction created, if any.
     pub fn contract_address(&self) -> Option<Address> {
         (self.contract.len() == Address::len_bytes()).then(|| Address::from_slice(&self.contract))
     }
 
-    /// The EIP-2718 bytes that the receipts root is made of.
+    /// Returns Ethereum's EIP-2718 encoding of the receipt, from which the header's receipts root is computed.
     pub fn consensus_bytes(&self) -> Vec<u8> {
         let receipt = EthereumReceipt {
             status: Eip658Value::Eip658(self.succeeded()),
@@ -58,12 +58,12 @@ impl Receipt {
         envelope.encoded_2718()
     }
 
-    /// The bytes the ledger stores.
+    /// Encodes the receipt with all its fields, as the ledger stores it.
     pub fn encode(&self) -> Vec<u8> {
         alloy_rlp::encode(self)
     }
 
-    /// Reads stored bytes.
+    /// Decodes a receipt in the ledger's storage format, and fails if it is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         alloy_rlp::decode_exact(bytes).map_err(|e| DecodeError::malformed("a receipt", e))
     }

@@ -13,19 +13,20 @@ use crate::codec::{SEALERS_MAX, bounded};
 use crate::ini_file::{IniError, IniFile, IniWriter, syntax};
 use crate::{B256, Bytes, DecodeError, GroupId, HashFn, NodeId, SealerSet};
 
-/// Keeps the signatures apart from every other one of an account.
+/// The format tag of a recovery document. It is part of the signed digest, so that a signature cannot be reused for
+/// another purpose.
 const FORMAT: &str = "althing/recovery/v1";
-/// Signatures a document may have: as many as a committee has seats.
+/// The maximum number of signatures on a recovery document, equal to the maximum number of committee seats.
 pub const SIGNATURES_MAX: usize = 256;
-/// Bytes a document may have: its sealers and signatures at their bounds fit.
+/// The maximum size of an encoded recovery document in bytes. It has room for the most sealers and signatures allowed.
 pub const RECOVERY_BYTES_MAX: usize = 64 * 1024;
 
-/// A signature of an account in its edition's form: r‖s‖v with v 0 or 1, or r‖s and the public key. Whether it holds is for its suite to
-/// say.
+/// An account's unverified signature: r‖s‖v with v 0 or 1 in the standard edition, or r‖s and the public key in the SM
+/// edition. Only its length has been checked.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AccountSignatureBytes(Bytes);
 
-/// Bytes that are a signature in neither form.
+/// The error for an account signature that is neither 65 nor 128 bytes long. Holds the actual length.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a signature has {0} bytes; accepted are 65 or 128")]
 pub struct SignatureLengthError(pub usize);
@@ -67,49 +68,52 @@ impl fmt::Debug for AccountSignatureBytes {
     }
 }
 
-/// A height that is decided under a recovery.
+/// Identifies a recovery (a restart after a loss of quorum) in a chain's history, by its digest and the height of the
+/// first block after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable, Serialize, Deserialize)]
 pub struct RecoveredHeight {
     pub height: u64,
-    /// The digest of the recovery.
+    /// The digest of the recovery document.
     pub digest: B256,
 }
 
-/// A recovery as a committee signs it. Execution verifies the signatures, and governance their weight.
+/// A document, signed by the committee, that restarts a group from a given block with new sealers after a permanent
+/// loss of quorum. The execution crate verifies the signatures, and the governance crate checks their weight.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovery {
     /// The genesis hash of the group.
     pub genesis: B256,
-    /// The number of the group.
+    /// The id of the group to recover.
     pub group: GroupId,
-    /// The height of the newest block that survived.
+    /// The height of the newest surviving block, from which the chain resumes.
     pub height: u64,
-    /// Its hash.
+    /// The hash of the block from which the chain resumes.
     pub block: B256,
     /// The digest of an earlier recovery from the same block that produced no block, and that this one replaces.
     pub replaces: Option<B256>,
-    /// The recoveries that the chain has recorded up to that block, oldest first. Installing this document vouches for them too.
+    /// The earlier recoveries in the chain up to `height`, oldest first. A node on which this document is installed
+    /// trusts them too.
     pub earlier: Vec<RecoveredHeight>,
-    /// The sealers from the next height on.
+    /// The new sealers, which decide the blocks after `height`.
     pub sealers: SealerSet,
-    /// The incarnations of vote logs that have lost their past. Their nodes vote under this recovery although they would abstain: a log that
-    /// is older than the document has every vote that was cast under it.
+    /// The incarnations (random identifiers) of vote logs that have lost earlier votes. Their nodes would normally
+    /// abstain, but may vote under this recovery: a log that predates the document has every vote cast under it.
     pub incarnations: Vec<B256>,
-    /// The signatures of accounts over [`Recovery::digest`].
+    /// The committee members' signatures over [`Recovery::digest`].
     pub signatures: Vec<AccountSignatureBytes>,
 }
 
-/// Why a text is no recovery.
+/// An error from parsing a `group.N.recovery` file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryError {
-    /// Not the INI it should be, or a value is not what its key takes.
+    /// The INI syntax, a key or a value is invalid.
     #[error(transparent)]
     Ini(#[from] IniError),
-    /// Every value is readable, but they do not make a recovery.
+    /// The list of sealers or of signatures violates a rule on its length or order.
     #[error("{file}: {key} is {found}; accepted is {accepted}")]
     Rule {
         file: String,
-        /// The section and key.
+        /// The INI section and key of the invalid value.
         key: &'static str,
         found: String,
         /// A description of the valid values.
@@ -144,7 +148,8 @@ struct Wire {
 }
 
 impl Recovery {
-    /// Returns the recoveries that a node may cross once this document is installed: the earlier ones, and then this one.
+    /// Returns the recoveries that a node accepts in its chain once this document is installed: those in `earlier`,
+    /// followed by this one.
     pub fn vouched(&self, hash: HashFn) -> Vec<RecoveredHeight> {
         let own = RecoveredHeight {
             height: self.recovered_height(),
@@ -153,7 +158,8 @@ impl Recovery {
         [&self.earlier[..], &[own]].concat()
     }
 
-    /// The digest to sign, covering everything but the signatures. It also identifies the recovery.
+    /// Returns the digest that committee members sign, which covers all fields except the signatures. It also
+    /// identifies the recovery.
     pub fn digest(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(SigningPayload {
             format: FORMAT,
@@ -168,12 +174,13 @@ impl Recovery {
         }))
     }
 
-    /// The height that is decided under it: the one above the block it goes on from.
+    /// Returns the height of the first block that the new sealers decide, one above the last surviving block.
     pub const fn recovered_height(&self) -> u64 {
         self.height.saturating_add(1)
     }
 
-    /// Adds signatures that are not there yet, ascending, so that the order in which agencies sign does not matter.
+    /// Adds signatures, keeping the list sorted and free of duplicates, so that the order in which agencies sign does
+    /// not matter.
     pub fn add_signatures(&mut self, more: impl IntoIterator<Item = AccountSignatureBytes>) {
         self.signatures.extend(more);
         self.signatures.sort_unstable();
@@ -189,7 +196,7 @@ impl Recovery {
         sealers.map(|node| Bytes::copy_from_slice(node.as_bytes())).collect()
     }
 
-    /// The document's bytes.
+    /// Encodes the recovery document as RLP, including its signatures.
     pub fn encode(&self) -> Vec<u8> {
         let signatures = self.signatures.iter();
         alloy_rlp::encode(Wire {
@@ -205,10 +212,12 @@ impl Recovery {
         })
     }
 
-    /// Reads a document: bounded, its sealers ascending and not empty. Signatures are not checked here.
+    /// Decodes a recovery document without verifying its signatures.
     ///
     /// # Errors
-    /// Bytes that are no such document.
+    ///
+    /// Fails if the input is malformed or exceeds a limit, or if the list of sealers is empty or not strictly
+    /// ascending.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         const WHAT: &str = "a recovery";
         let bad = |why: &str| DecodeError::malformed(WHAT, why);
@@ -242,16 +251,18 @@ impl Recovery {
     }
 }
 
-/// None for a list that is empty, too long or not strictly ascending.
+/// Converts a list of nodeIDs into a sealer set. Returns `None` if the list is empty, too long or not strictly
+/// ascending.
 fn ascending(sealers: Vec<NodeId>) -> Option<SealerSet> {
     let is_list = (1..=SEALERS_MAX).contains(&sealers.len()) && sealers.is_sorted_by(|a, b| a < b);
     is_list.then(|| SealerSet::new(sealers))
 }
 
-/// Reads a `group.N.recovery`; `file_name` is for errors only.
+/// Parses the text of a `group.N.recovery`. `file_name` is used only in error messages.
 ///
 /// # Errors
-/// A text that is no such file; it names the file, the key, what was found and what is accepted.
+///
+/// Fails if the text is not a valid recovery document. The error names the key, what was found and what is accepted.
 pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryError> {
     let rule = |key, found: String, accepted: &str| RecoveryError::Rule {
         file: file_name.to_owned(),

@@ -43,10 +43,10 @@ pub const OVER_RATE: i32 = -40011;
 /// FISCO's code for a client that is not on a group's `sdk_allowlist`. Ethereum's methods return it too.
 pub const NOT_ON_ALLOWLIST: i32 = -40012;
 
-/// The cause given when the node lacks the requested state. It is shorter than a selector in hex, so that no client
-/// mistakes it for a contract's own error.
+/// The cause, in an error's `data`, for state that the node does not have. It is shorter than a hex-encoded Solidity
+/// selector, so that no client mistakes it for revert data.
 pub const NO_STATE: &str = "NoState";
-/// The cause given when the node does not have the requested block yet.
+/// The cause, in an error's `data`, for a block that the node does not have yet.
 pub const SYNCING: &str = "Syncing";
-/// The cause given for a transaction whose hash or randomid is already in the pool or in a block.
+/// The cause, in an error's `data`, for a transaction whose hash or randomid is already in the pool or in a block.
 pub const DUPLICATE: &str = "Duplicate";

@@ -1,10 +1,10 @@
-//! The sealers of one height.
+//! The set of sealers (validators) that decides a block, and the choice of each round's leader.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{B256, HashFn, NodeId};
 
-/// The sealers of one height, ascending by nodeID and without repeats.
+/// The sealers (validators) that decide the block at one height, sorted by nodeID and without duplicates.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "Vec<NodeId>")]
 pub struct SealerSet(Vec<NodeId>);
@@ -16,51 +16,52 @@ impl From<Vec<NodeId>> for SealerSet {
 }
 
 impl SealerSet {
-    /// Sorts and removes repeats.
+    /// Creates a sealer set, sorting the nodeIDs and removing duplicates.
     pub fn new(mut sealers: Vec<NodeId>) -> Self {
         sealers.sort_unstable();
         sealers.dedup();
         Self(sealers)
     }
 
-    /// The sealers in order.
+    /// Returns the sealers in ascending order of nodeID.
     pub fn as_slice(&self) -> &[NodeId] {
         &self.0
     }
 
-    /// How many sealers there are.
+    /// Returns the number of sealers.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether nobody seals.
+    /// Returns whether the set has no sealers.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The position of a sealer.
+    /// Returns the index of `node` in the sorted set, or `None` if it is not a sealer.
     pub fn index_of(&self, node: &NodeId) -> Option<usize> {
         self.0.binary_search(node).ok()
     }
 
-    /// Whether this node seals.
+    /// Returns whether `node` is a sealer.
     pub fn contains(&self, node: &NodeId) -> bool {
         self.index_of(node).is_some()
     }
 
-    /// The sealer at a position.
+    /// Returns the sealer at `index` in the sorted set, if there is one.
     pub fn get(&self, index: usize) -> Option<&NodeId> {
         self.0.get(index)
     }
 
-    /// The leader of a round: position `(view + height) mod n`. None when nobody seals.
+    /// Returns the leader of a consensus round, which has the index `(view + height) mod n`, or `None` if the set is
+    /// empty.
     pub fn leader(&self, height: u64, view: u64) -> Option<&NodeId> {
         let n = u128::try_from(self.len()).ok().filter(|n| *n > 0)?;
         let position = (u128::from(height) + u128::from(view)) % n;
         self.0.get(usize::try_from(position).ok()?)
     }
 
-    /// The hash that a block's section carries of the sealers of the next height.
+    /// Returns the hash of the concatenated nodeIDs. Each block stores this hash for the sealers of the next block.
     pub fn hash(&self, hash: HashFn) -> B256 {
         let bytes: Vec<u8> = self.0.iter().flat_map(|node| *node.as_bytes()).collect();
         hash(&bytes)

@@ -1,4 +1,5 @@
-//! The heights at which a group hashes its whole state, and what its blocks say about them (spec/ledger.md 10).
+//! The schedule of state snapshots, from which new nodes join, and the block fields that authenticate them
+//! (spec/ledger.md 10).
 
 use std::collections::BTreeMap;
 
@@ -6,33 +7,35 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 
 use crate::{B256, BLOCK_LIMIT_BLOCKS, HashFn, SealerSet};
 
-/// A group's schedule. The state after every `interval`th block is a *snapshot*, and a block a fifth of the interval later *marks* it.
+/// A group's snapshot schedule. The state after every `interval`th block is a *snapshot*. The block a fifth of the
+/// interval later *commits* to it by including its hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Snapshots {
     interval: u64,
 }
 
-/// The numbers of transactions up to and including a block.
+/// The total and the failed number of transactions in the chain, up to and including one block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Totals {
     pub transactions: u64,
     pub failed: u64,
 }
 
-/// A block's statement about the snapshot that it marks.
+/// The hashes with which a later block authenticates a state snapshot, so that a joining node can verify what it
+/// downloads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct SnapshotCommitment {
-    /// The hash of the snapshot's block.
+    /// The hash of the block at which the snapshot was taken.
     pub block: B256,
-    /// The hash of the hashes of its chunks.
+    /// The hash over the hashes of all chunks of the snapshot's state.
     pub state: B256,
-    /// The [`sealer_history_hash`] of all blocks up to the snapshot's.
+    /// The [`sealer_history_hash`] of all sealer sets up to the snapshot's block.
     pub sealers: B256,
 }
 
-/// Hashes the sets of sealers of a chain. Each comes with the first height that it decides.
+/// Hashes the history of a chain's sealer sets. Each set is given with the first height that it decides.
 ///
-/// A set that repeats its predecessor is left out, and so is one that the next replaces at the same height.
+/// A set is skipped if it equals its predecessor, or if a later entry has the same height.
 pub fn sealer_history_hash<'a>(sets: impl IntoIterator<Item = (u64, &'a SealerSet)>, hash: HashFn) -> B256 {
     let mut sets = Vec::from_iter(BTreeMap::from_iter(sets));
     sets.dedup_by_key(|(_, sealers)| *sealers);
@@ -45,40 +48,43 @@ pub fn sealer_history_hash<'a>(sets: impl IntoIterator<Item = (u64, &'a SealerSe
 }
 
 impl Snapshots {
+    /// Creates a schedule with a snapshot every `interval` blocks (at least 2).
     pub fn every(interval: u64) -> Self {
         Self {
             interval: interval.max(2),
         }
     }
 
-    /// The blocks between a snapshot and its mark.
+    /// Returns the number of blocks from a snapshot to the block that includes its hash.
     pub fn delay(self) -> u64 {
         (self.interval / 5).max(1)
     }
 
-    /// Whether the state after this block is a snapshot.
+    /// Returns whether a snapshot is taken of the state after the block at `height`.
     pub const fn is_at(self, height: u64) -> bool {
         height > 0 && height.is_multiple_of(self.interval)
     }
 
-    /// The snapshot that the block of this height marks.
+    /// Returns the height of the snapshot whose hash the block at `height` includes, or `None` if that block includes
+    /// none.
     pub fn committed_by(self, height: u64) -> Option<u64> {
         height.checked_sub(self.delay()).filter(|base| self.is_at(*base))
     }
 
-    /// The newest snapshot that a chain with this head has marked.
+    /// Returns the height of the newest snapshot whose hash is included in a block up to `head`, if any.
     pub fn newest(self, head: u64) -> Option<u64> {
         let latest = head.checked_sub(self.delay())?;
         Some(latest - latest % self.interval).filter(|base| *base > 0)
     }
 
-    /// The snapshot that a chain with this head has reached and not marked yet.
+    /// Returns the height of the snapshot at or below `head` whose hash is not yet included in a block, if any.
     pub fn pending(self, head: u64) -> Option<u64> {
         let base = head - head % self.interval;
         (base > 0 && head - base < self.delay()).then_some(base)
     }
 
-    /// The oldest block that comes with the snapshot of this height: the next block may not repeat a `randomid` from there on.
+    /// Returns the oldest block that a node needs along with the snapshot at height `base`. Replay protection for FISCO
+    /// transactions requires the `randomid` values from that block on.
     pub fn first_block(base: u64) -> u64 {
         base.saturating_sub(BLOCK_LIMIT_BLOCKS) + 1
     }

@@ -4,53 +4,57 @@ use std::collections::BTreeMap;
 
 use crate::{Address, B256, Bytes, U256};
 
-/// The hash of no code: Keccak-256 of the empty string, in both editions.
+/// The code hash of an account without code. It is the Keccak-256 of the empty string, even in the SM edition.
 pub const EMPTY_CODE_HASH: B256 = alloy_primitives::KECCAK256_EMPTY;
 
 /// An account as the state holds it. System contracts keep their tables in the storage of their own account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Account {
-    /// Transactions sent, or contracts created.
+    /// The number of transactions that the account has sent, or of contracts that it has created.
     pub nonce: u64,
-    /// Wei; fees never change it (the effective gas price is 0).
+    /// The balance in wei. No fees are deducted, because the effective gas price is 0.
     pub balance: U256,
-    /// Hash of its code, [`EMPTY_CODE_HASH`] without.
+    /// The hash of the account's code, or [`EMPTY_CODE_HASH`] if it has none.
     pub code_hash: B256,
 }
 
-/// The state could not be read: corrupt or missing data, or a failing disk. It halts the group, it is never a default.
+/// A failure to read the state, caused by corrupt or missing data or a failing disk. It halts the group, and must never
+/// be replaced by a default value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("read state: {0}")]
 pub struct StateError(pub String);
 
-/// The state as of one block.
+/// Read access to the accounts, storage and code as of one block.
 pub trait StateReader: Send + Sync {
-    /// An account; none when it does not exist.
+    /// Returns the account at `address`, or `None` if it does not exist.
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError>;
-    /// A storage slot; zero when it was never set.
+    /// Returns the value of a storage slot, which is zero if it was never set.
     fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError>;
-    /// Code or a byte value (ADR 0064) by its hash; an unknown hash other than [`EMPTY_CODE_HASH`] is an error.
+    /// Returns the contract code with this hash, or a system contract's byte string that is stored in the same way (ADR
+    /// 0064). Fails for an unknown hash other than [`EMPTY_CODE_HASH`].
     fn code(&self, code_hash: &B256) -> Result<Bytes, StateError>;
-    /// The hash of an older block of this chain; none when it is not an ancestor.
+    /// Returns the hash of the ancestor block at `height`, or `None` if there is no such ancestor.
     fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError>;
-    /// Its time, milliseconds since 1970, as its section has it.
+    /// Returns the time of the ancestor block at `height` in milliseconds since 1970, or `None` if there is no such
+    /// ancestor.
     fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError>;
 }
 
-/// The net changes of a block, sorted by key: new values only, and no key whose value is what it was before
-/// (spec/ledger.md 2: a key written back to its old value is no change).
+/// The net state changes of a block, sorted by key. It holds only the new values, and omits a key that ends the block
+/// with its old value (spec/ledger.md 2).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChangeSet {
-    /// New accounts; none is a deletion.
+    /// The new value of each changed account, or `None` if the account was deleted.
     pub accounts: BTreeMap<Address, Option<Account>>,
-    /// New storage values; zero is a deletion.
+    /// The new value of each changed storage slot, by address and slot. Zero deletes the slot.
     pub storage: BTreeMap<(Address, U256), U256>,
-    /// Code that was not there before, and the byte values that changed words name (ADR 0064).
+    /// New contract code by hash, and the system contracts' byte strings whose hashes were written to storage (ADR
+    /// 0064).
     pub code: BTreeMap<B256, Bytes>,
 }
 
 impl ChangeSet {
-    /// Whether nothing changed.
+    /// Returns whether the set contains no changes.
     pub fn is_empty(&self) -> bool {
         self.accounts.is_empty() && self.storage.is_empty() && self.code.is_empty()
     }

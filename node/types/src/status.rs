@@ -97,7 +97,8 @@ pub struct GroupStatus {
     pub forked_at: Option<u64>,
     /// Whether transactions have waited half a minute for the next block.
     pub stalled: bool,
-    /// The incarnation of the node's vote log, while the node abstains. A recovery names it to let the node vote again.
+    /// The random identifier of the node's vote log, reported while the node abstains from voting. A recovery document
+    /// can list it to let the node vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incarnation: Option<B256>,
     /// The oldest data that the node has, or `None` if its ledger is complete and has no retention limit.
@@ -138,9 +139,10 @@ pub enum GroupRole {
     Sealer,
     /// The node follows the chain without voting.
     Observer,
-    /// The node's ledger has never listed it. It waits for the votes, or for the block that admitted it.
+    /// The node's ledger has never listed it as a member. It waits for the committee's votes, or for the block that
+    /// admitted it.
     Joining,
-    /// The node's ledger listed it once, and no longer does.
+    /// The node was a member according to its ledger, and has been removed.
     Removed,
     /// A role that this version does not know.
     #[serde(other)]

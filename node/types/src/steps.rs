@@ -4,11 +4,12 @@ use std::num::NonZeroU64;
 
 use crate::{NodeId, SealerSet};
 
-/// The steps of one group. All times are milliseconds since 1970.
+/// The schedule of an Aura group, which divides time into numbered steps of equal length with one proposer each. All
+/// times are milliseconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Steps(NonZeroU64);
 
-/// The reason why a block does not fit the schedule.
+/// The reason why a block violates Aura's step schedule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StepError {
     #[error("its step {step} is not after its parent's step {parent}")]
@@ -18,36 +19,41 @@ pub enum StepError {
 }
 
 impl Steps {
-    /// `None` for a duration of 0.
+    /// Creates a schedule with steps of `duration_ms` milliseconds, or returns `None` if the duration is 0.
     pub fn new(duration_ms: u64) -> Option<Self> {
         NonZeroU64::new(duration_ms).map(Self)
     }
 
+    /// Returns the length of one step in milliseconds.
     pub const fn duration_ms(self) -> u64 {
         self.0.get()
     }
 
-    /// The step that this time is in.
+    /// Returns the number of the step that contains the time `unix_ms`.
     pub fn at(self, unix_ms: u64) -> u64 {
         unix_ms / self.0
     }
 
-    /// The first step that a child of a block with this time may have.
+    /// Returns the earliest step allowed for a block whose parent has the time `parent_ms`.
     pub fn after(self, parent_ms: u64) -> u64 {
         self.at(parent_ms).saturating_add(1)
     }
 
+    /// Returns the time at which `step` begins, in milliseconds since 1970.
     pub const fn start_ms(self, step: u64) -> u64 {
         step.saturating_mul(self.0.get())
     }
 
-    /// The sealer at position `step mod n`.
+    /// Returns the sealer that proposes in `step`, which has the index `step mod n`, or `None` if there are no sealers.
     pub fn primary(step: u64, sealers: &SealerSet) -> Option<&NodeId> {
         sealers.leader(step, 0)
     }
 
-    /// The time that `author` gives a block when its clock shows `wall_ms`: the nearest in its latest step that has begun, or in its first
-    /// step after the parent if that is later. `None` if it does not seal.
+    /// Returns the timestamp for a block that `author` proposes when its clock shows `wall_ms`, or `None` if it is not
+    /// a sealer.
+    ///
+    /// The block belongs to the author's most recent step, or to its first step after the parent's if that is later.
+    /// The result is `wall_ms`, clamped to that step.
     pub fn block_ms(self, parent_ms: u64, wall_ms: u64, author: &NodeId, sealers: &SealerSet) -> Option<u64> {
         let position = sealers.index_of(author)? as u64;
         let n = sealers.len() as u64;
@@ -58,7 +64,12 @@ impl Steps {
         Some(wall_ms.clamp(start_ms, start_ms.saturating_add(self.duration_ms() - 1)))
     }
 
-    /// The rule of validity, which needs no clock: voters and importers check it alike.
+    /// Checks a block's time and author against Aura's schedule. This needs no clock, so voting and importing nodes get
+    /// the same result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the block's step is not after its parent's, or if `author` is not the proposer of that step.
     pub fn check(self, parent_ms: u64, unix_ms: u64, author: &NodeId, sealers: &SealerSet) -> Result<(), StepError> {
         let step = self.at(unix_ms);
         let parent = self.at(parent_ms);

@@ -1,50 +1,55 @@
-//! The facts about a store that node, operator and command line share. A store is the database server that holds a group's ledger and
-//! vote log.
+//! The file names and status of a *store*: an external database that holds a group's ledger and vote log. The node, the
+//! operator and the command lines share them.
 
 use serde::{Deserialize, Serialize};
 
-/// In the folder of `[storage] connection`, and as a key of its Secret: the address with user and password.
+/// The name of the file with the database's URI, including user and password. It is in the `[storage] connection`
+/// folder, and is also the key in the Kubernetes Secret.
 pub const URI_FILE: &str = "uri";
-/// Optional, beside [`URI_FILE`]: the certificates (PEM) against which the server's is verified.
+/// The name of an optional PEM file, beside [`URI_FILE`], with the CA certificates that verify the database server.
 pub const CA_FILE: &str = "ca.crt";
 
-/// A group's store as its node sees it: `stores.<group>` in the answer of `althing_status`, also for a group that has not started.
+/// The status of a group's external database as one node sees it. `althing_status` reports it as `stores.<group>`, even
+/// before the group has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StoreStatus {
-    /// `postgresql` or `mongodb`.
+    /// The database engine: `postgresql` or `mongodb`.
     pub engine: String,
-    /// Hosts and ports, without credentials.
+    /// The database's hosts and ports, without credentials.
     pub address: String,
-    /// Equal for nodes whose stores fail together, whatever address each uses; none before the first connection.
+    /// Identifies the database server regardless of its address, so that nodes which depend on the same server can be
+    /// detected. `None` before the first connection.
     pub server_id: Option<String>,
     pub state: StoreState,
-    /// How much is copied, from 0 to 100, while that goes on.
+    /// The progress from 0 to 100 while the ledger is being copied to or from the database, otherwise `None`.
     pub percent: Option<u8>,
-    /// The fault and its remedy, in words.
+    /// A human-readable description of the current fault and how to fix it, if any.
     pub message: Option<String>,
 }
 
-/// The state of a node's relation to its store.
+/// The state of a node's use of its external database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum StoreState {
-    /// The store holds ledger and vote log.
+    /// The database is healthy, and holds the ledger and the vote log.
     Ready,
-    /// As `Ready`, but writes take a good part of a round.
+    /// The database works, but writes take a significant part of a consensus round.
     Slow,
-    /// The node builds its local copy from the store. The group has not started.
+    /// The node is building its local copy from the database. The group has not started.
     TakingOver,
-    /// The disk's ledger is copied into the store. The group has not started, and the disk is still needed.
+    /// The ledger is being copied from the disk into the database. The group has not started, and the disk is still
+    /// needed.
     MovingIn,
-    /// The node builds a whole ledger on its disk from the store, which is still needed. The group has not started.
+    /// The ledger is being moved from the database to the local disk. The group has not started, and the database is
+    /// still needed.
     MovingOut,
-    /// The local disk holds everything again, and the connection can be removed.
+    /// The ledger has been moved back to the local disk, and the database connection can be removed.
     MovedOut,
-    /// The server does not answer, or is full.
+    /// The database server does not respond, or is full.
     Unreachable,
-    /// Credentials, settings or contents are not accepted.
+    /// The database rejects the credentials, or the node rejects the database's settings or contents.
     Refused,
-    /// Another process has claimed the store.
+    /// Another process has taken ownership of the database, so this node no longer writes to it.
     Fenced,
 }

@@ -1,6 +1,7 @@
-//! Transactions: what a client signed, decoded once, with its hash.
+//! Signed transactions, which are decoded and hashed once and then shared.
 //!
-//! Ethereum's legacy, EIP-2930, EIP-1559 and EIP-7702 envelopes, and FISCO's list of 13 items ([`crate::fisco`]). The bytes say which one it is.
+//! The supported formats are Ethereum's legacy, EIP-2930, EIP-1559 and EIP-7702 envelopes, and FISCO's own
+//! ([`crate::fisco`]). The format is detected from the bytes.
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use crate::codec::{TRANSACTION_BYTES_MAX, bounded};
 use crate::fisco::{FiscoTransaction, is_fisco};
 use crate::{Address, B256, Bytes, DecodeError, HashFn, U256};
 
-/// The formats a client may sign.
+/// The decoded fields of a signed transaction, in Ethereum's or FISCO's format.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Envelope {
     /// An Ethereum transaction: legacy, EIP-2930, EIP-1559 or EIP-7702.
@@ -21,7 +22,7 @@ pub enum Envelope {
     Fisco(FiscoTransaction),
 }
 
-/// A transaction as it was signed.
+/// A signed transaction, with its original bytes, its hash and its decoded fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transaction {
     raw: Bytes,
@@ -30,7 +31,11 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    /// Decodes what a client signed. The signature is not checked here: that is the pool's work, done once.
+    /// Decodes and hashes a signed transaction. The signature is not verified here; the pool does that once.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input is too long, malformed or of an unsupported transaction type.
     pub fn decode(raw: Bytes, hash: HashFn) -> Result<Self, DecodeError> {
         bounded("a transaction", &raw, TRANSACTION_BYTES_MAX)?;
         let envelope = if is_fisco(&raw) {
@@ -46,22 +51,22 @@ impl Transaction {
         })
     }
 
-    /// The bytes as they were signed and travel.
+    /// Returns the encoded transaction exactly as the client sent it.
     pub const fn raw(&self) -> &Bytes {
         &self.raw
     }
 
-    /// The transaction hash.
+    /// Returns the transaction hash.
     pub const fn hash(&self) -> B256 {
         self.hash
     }
 
-    /// The decoded format.
+    /// Returns the decoded transaction in its own format, Ethereum's or FISCO's.
     pub const fn envelope(&self) -> &Envelope {
         &self.envelope
     }
 
-    /// The Ethereum envelope, when it is one.
+    /// Returns the decoded Ethereum transaction, or `None` if this is a FISCO transaction.
     pub const fn ethereum(&self) -> Option<&TxEnvelope> {
         match &self.envelope {
             Envelope::Ethereum(envelope) => Some(envelope),
@@ -69,7 +74,7 @@ impl Transaction {
         }
     }
 
-    /// The FISCO transaction, when it is one.
+    /// Returns the decoded FISCO transaction, or `None` if this is an Ethereum transaction.
     pub const fn fisco(&self) -> Option<&FiscoTransaction> {
         match &self.envelope {
             Envelope::Ethereum(_) => None,
@@ -77,17 +82,18 @@ impl Transaction {
         }
     }
 
-    /// The gas the sender allows it, for formats in which the sender decides that.
+    /// Returns the gas limit that the sender set, or `None` for a FISCO transaction, to which the group's limit
+    /// applies.
     pub fn gas_limit(&self) -> Option<u64> {
         self.ethereum().map(|envelope| envelope.gas_limit())
     }
 
-    /// The account nonce, for formats that use one.
+    /// Returns the account nonce, or `None` for a FISCO transaction, which has none.
     pub fn nonce(&self) -> Option<u64> {
         self.ethereum().map(|envelope| envelope.nonce())
     }
 
-    /// The contract or account it calls; none creates a contract.
+    /// Returns the recipient, or `None` if the transaction creates a contract.
     pub fn to(&self) -> Option<Address> {
         match &self.envelope {
             Envelope::Ethereum(envelope) => envelope.to(),
@@ -95,7 +101,7 @@ impl Transaction {
         }
     }
 
-    /// The value it sends.
+    /// Returns the transferred value, in wei.
     pub fn value(&self) -> U256 {
         match &self.envelope {
             Envelope::Ethereum(envelope) => envelope.value(),
@@ -103,13 +109,13 @@ impl Transaction {
         }
     }
 
-    /// Its authorisations (EIP-7702); only type 4 has any.
+    /// Returns the EIP-7702 authorisations, which only transactions of type 4 have.
     pub fn authorizations(&self) -> &[SignedAuthorization] {
         let list = self.ethereum().and_then(|envelope| envelope.authorization_list());
         list.unwrap_or_default()
     }
 
-    /// Its input, or the initialisation code.
+    /// Returns the call data, or the initialisation code of a new contract.
     pub fn input(&self) -> &Bytes {
         match &self.envelope {
             Envelope::Ethereum(envelope) => envelope.input(),
@@ -137,7 +143,8 @@ fn ethereum(raw: &[u8]) -> Result<TxEnvelope, DecodeError> {
     }
 }
 
-/// A transaction with the sender its signature recovers to. Made once per node, shared from then on.
+/// A transaction with the sender that was recovered from its signature. A node recovers each sender once and then
+/// shares the result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecoveredTransaction {
     pub transaction: Arc<Transaction>,

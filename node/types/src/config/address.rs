@@ -1,4 +1,4 @@
-//! Where a peer is dialled: a name or an address, and a port.
+//! Parsing and validation of peers' network addresses.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -8,25 +8,29 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::text::shortened;
 
-/// Characters a host name may have (RFC 1035 2.3.4).
+/// The maximum length of a host name (RFC 1035 2.3.4).
 const HOST_CHARACTERS_MAX: usize = 253;
-/// Characters between two dots of a host name.
+/// The maximum length of one dot-separated label in a host name.
 const LABEL_CHARACTERS_MAX: usize = 63;
 
-/// Where a peer is dialled. A name is resolved again on every dial.
+/// The host name or IP address of a peer, with its port. A name is resolved again for every connection attempt.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PeerAddress {
     host: String,
     port: u16,
 }
 
-/// A text that is no peer address.
+/// The error for a string that is not a valid peer address. Holds the start of that string.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("a peer is name:port, ip:port or [ipv6]:port, found {0:?}")]
 pub struct PeerAddressError(pub String);
 
 impl PeerAddress {
-    /// A host name, an IPv4 or an IPv6 address (without brackets), with a port other than 0.
+    /// Creates an address from a host name or an IP address (IPv6 without brackets) and a port.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the host is invalid or the port is 0.
     pub fn new(host: &str, port: u16) -> Result<Self, PeerAddressError> {
         let wrong = || PeerAddressError(format!("{}:{port}", shortened(host, 80)));
         if port == 0 {
@@ -45,7 +49,7 @@ impl PeerAddress {
         }
     }
 
-    /// The name or address, an IPv6 address without brackets.
+    /// Returns the host name or IP address. An IPv6 address has no brackets.
     pub fn host(&self) -> &str {
         &self.host
     }
@@ -55,7 +59,8 @@ impl PeerAddress {
     }
 }
 
-/// RFC 1123 names, and the underscore that container networks allow. All digits and dots would be a mistyped address.
+/// Returns whether `host` is a valid RFC 1123 host name, also allowing the underscores of container networks. A name
+/// without letters is rejected as a mistyped IP address.
 fn is_host_name(host: &str) -> bool {
     let label = |label: &str| {
         (1..=LABEL_CHARACTERS_MAX).contains(&label.len())

@@ -1,21 +1,22 @@
-//! Settings that are each valid and cannot work together. The operator and the node both ask here.
+//! Detects settings that are valid on their own but do not work together. The operator and the node share these checks.
 
 use super::ledger_source::Available;
 use super::{GroupConfig, NodeConfig};
 use crate::{Genesis, NodeId, SealerSet};
 
-/// The values of a chain that a node's settings must suit: those of its genesis, or those that were voted since.
+/// The group-wide parameters with which a node's local settings must be compatible. They come from the genesis or from
+/// later votes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainSettings {
     pub timeout_ms: u64,
-    /// Only Aura has steps.
+    /// The duration of an Aura step in milliseconds, or `None` for other consensus protocols.
     pub step_ms: Option<u64>,
     pub block_bytes: u64,
     pub sealers: SealerSet,
     pub is_genesis: bool,
 }
 
-/// Two settings, the reason, and the remedy.
+/// A pair of incompatible settings. The message explains the conflict and how to fix it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Conflict {
     #[error(
@@ -75,15 +76,16 @@ impl From<&Genesis> for ChainSettings {
 }
 
 impl ChainSettings {
-    /// The first conflict of a `group.N.ini`, in itself or with the chain.
+    /// Checks the settings of a `group.N.ini` against each other and against the group-wide parameters. Returns the
+    /// first conflict as the error.
     pub fn check_group(&self, config: &GroupConfig) -> Result<(), Conflict> {
         config.ledger_source(Available::default())?;
-        // Aura's primaries wait for their step, and ignore the pause.
+        // In Aura, the step schedule paces blocks, and `min_block_generation_time` is ignored.
         let pause_ms = self.step_ms.map_or(config.min_block_generation_ms, |_| 0);
         let timeout_ms = self.timeout_ms;
         let seconds = config.tx_pool.expiration_seconds;
         let expiration_ms = u64::from(seconds) * 1000;
-        // A single sealer waits for no other leader.
+        // With a single sealer, no timeout ever replaces the leader.
         let has_rounds = self.sealers.len() > 1;
         if has_rounds && pause_ms >= timeout_ms {
             Err(Conflict::PauseOutlastsRound { pause_ms, timeout_ms })
@@ -98,7 +100,8 @@ impl ChainSettings {
         }
     }
 
-    /// The first conflict of the member `own`'s `config.ini` with the chain.
+    /// Checks the `config.ini` of the node with the ID `own` against the group-wide parameters. Returns the first
+    /// conflict as the error.
     pub fn check_node(&self, config: &NodeConfig, own: &NodeId) -> Result<(), Conflict> {
         let peer_limit = config.p2p.max_nodes;
         let others = self.sealers.len().saturating_sub(1);

@@ -4,31 +4,33 @@ use std::collections::BTreeSet;
 
 use crate::NodeId;
 
-/// The settings of one group on one node. They never touch what blocks say.
+/// One node's local settings for one group, from `group.N.ini`. They never affect the validity or the result of a
+/// block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
-    /// `[consensus] min_block_generation_time`, milliseconds: how long after its parent's proposal a block is sealed at the earliest,
-    /// unless it is full. 100 ms unless said otherwise (ADR 0040).
+    /// The minimum time in milliseconds from one proposal to the next, unless the next block is full (`[consensus]
+    /// min_block_generation_time`). The default is 100 (ADR 0040).
     pub min_block_generation_ms: u64,
-    /// `[tx_pool]`.
+    /// The limits of the transaction pool (`[tx_pool]`).
     pub tx_pool: TxPoolConfig,
-    /// `[sync]`.
+    /// The settings for block synchronisation (`[sync]`).
     pub sync: SyncConfig,
-    /// `[storage] type`.
+    /// The database engine that holds the ledger (`[storage] type`).
     pub storage: StorageEngine,
-    /// The keys of `[storage]` that concern a database server.
+    /// The `[storage]` settings for an external database.
     pub store: StoreConfig,
     /// `[storage] archive`: whether the node keeps all blocks, receipts and states. It never begins with a snapshot.
     pub archive: bool,
-    /// `[retention]`.
+    /// How long old blocks are kept before they are pruned (`[retention]`).
     pub retention: Retention,
     /// `[storage] index_accounts`: whether new blocks are indexed by the senders and recipients of their transactions.
     pub index_accounts: bool,
-    /// `[storage] max_capacity`, MiB of the cache of disk blocks. The groups of a node share one, of the largest size that any of them names.
+    /// The size of the storage read cache in MiB (`[storage] max_capacity`). All groups of a node share one cache, of
+    /// the largest size that any of them sets.
     pub storage_cache_mb: u32,
     /// `[tx_execute] enable_parallel`: whether the transactions of a block may run on several cores.
     pub enable_parallel: bool,
-    /// `[flow_control]`, for this group.
+    /// The limits on request rate and outgoing bandwidth for this group (`[flow_control]`).
     pub flow: FlowLimits,
     /// `[sdk_allowlist]`: when not empty, the public keys of the only clients that are served, besides administrators.
     pub sdk_allowlist: BTreeSet<NodeId>,
@@ -53,32 +55,34 @@ impl Default for GroupConfig {
     }
 }
 
-/// `[flow_control]` of a node or of a group. An absent value means no limit.
+/// The limits on request rate and outgoing bandwidth of a node or a group (`[flow_control]`). `None` means unlimited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FlowLimits {
-    /// `limit_req`: of all clients together.
+    /// The maximum requests per second, for all clients together (`limit_req`).
     pub requests_per_second: Option<u32>,
-    /// `outgoing_bandwidth_limit`, in thousandths of a Mbit a second.
+    /// The limit on traffic to peers, in thousandths of a Mbit per second (`outgoing_bandwidth_limit`).
     pub outgoing_millimbit: Option<u64>,
 }
 
 impl FlowLimits {
-    /// The bandwidth in bytes. FISCO's Mbit has 2^20 bits.
+    /// Returns the outgoing bandwidth limit in bytes per second, if set. As in FISCO, one Mbit is 2^20 bits.
     pub fn outgoing_bytes_per_second(&self) -> Option<u64> {
         self.outgoing_millimbit.map(|limit| limit * (1 << 20) / 8 / 1000)
     }
 }
 
-/// How much of its past a ledger keeps. With both limits, a block stays while either covers it. With neither, everything stays.
+/// How much history a node keeps before it prunes. If both `blocks` and `days` are set, a block is kept while either
+/// covers it. If neither is set, nothing is pruned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Retention {
     pub blocks: Option<u64>,
     pub days: Option<u32>,
-    /// The members without a retention that must have a block before it is dropped.
+    /// The number of non-pruning members that must have a block before this node prunes it.
     pub copies: u32,
 }
 
 impl Retention {
+    /// Returns whether a retention limit is set, which enables pruning.
     pub const fn is_set(&self) -> bool {
         self.blocks.is_some() || self.days.is_some()
     }
@@ -94,14 +98,14 @@ impl Default for Retention {
     }
 }
 
-/// `[tx_pool]`.
+/// The settings of the transaction pool: the `[tx_pool]` section of `group.N.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TxPoolConfig {
-    /// `limit`: transactions.
+    /// The maximum number of transactions in the pool.
     pub limit: u32,
-    /// `memory_limit`, MB.
+    /// The maximum total size of the pooled transactions, in MiB (`memory_limit`).
     pub memory_mb: u32,
-    /// `txs_expiration_time`, seconds.
+    /// The seconds after which a pending transaction is dropped (`txs_expiration_time`).
     pub expiration_seconds: u32,
     /// `allow_unprotected_txs`: whether clients may send transactions that were signed without a chain id.
     pub allow_unprotected: bool,
@@ -118,14 +122,14 @@ impl Default for TxPoolConfig {
     }
 }
 
-/// `[sync]`.
+/// The settings for block synchronisation: the `[sync]` section of `group.N.ini`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyncConfig {
-    /// `allow_free_node`.
+    /// Whether blocks, transactions and votes are also sent to peers that are not members of the group.
     pub allow_free_node: bool,
 }
 
-/// The storage engines.
+/// The kind of database that holds a group's ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StorageEngine {
     /// RocksDB, in the node's own process.
@@ -137,7 +141,8 @@ pub enum StorageEngine {
 }
 
 impl StorageEngine {
-    /// The values of `[storage] type`. The ledger's conformance suite runs over this list.
+    /// The accepted values of `[storage] type`, each with its engine. The ledger's conformance tests run for every
+    /// entry.
     pub const NAMES: &[(&str, Self)] = &[
         ("rocksdb", Self::RocksDb),
         ("postgresql", Self::PostgreSql),
@@ -145,15 +150,18 @@ impl StorageEngine {
     ];
 }
 
-/// How a group uses a store: the database server that holds its ledger and vote log.
+/// The settings for an external database that holds a group's ledger and vote log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreConfig {
-    /// `connection`: the folder of the files in [`crate::store`], relative to the node's folder; empty without a store. With
-    /// `type=rocksdb`, the ledger moves out of that store.
+    /// The folder with the database's connection files (see [`crate::store`]), relative to the node's folder. Empty if
+    /// there is no external database.
+    ///
+    /// If this is set together with `type=rocksdb`, the ledger is moved from the database to the local disk.
     pub connection: String,
     /// `local_blocks`: how many of the newest blocks the local disk keeps.
     pub local_blocks: u64,
-    /// `restored`: how often a person has restored the store from a backup. A higher number than the store has seen voids its vote log.
+    /// A counter that the administrator raises after each restore of the database from a backup. If it is higher than
+    /// the value recorded in the database, the node discards the vote log there as outdated.
     pub restored: u64,
 }
 

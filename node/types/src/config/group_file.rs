@@ -1,4 +1,4 @@
-//! `group.N.ini` ⇄ [`GroupConfig`].
+//! Reads and writes `group.N.ini`, the file form of [`GroupConfig`], and defines its keys.
 
 use super::ConfigError;
 use super::group::{FlowLimits, GroupConfig, Retention, StorageEngine, SyncConfig, TxPoolConfig};
@@ -6,7 +6,11 @@ use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
 use crate::ini_file::syntax::{boolean, choice, number, parsed, thousandths};
 use crate::ini_file::{IniFile, IniWriter};
 
-/// Reads a `group.N.ini`; `file_name` is for errors only.
+/// Parses the text of a `group.N.ini`. `file_name` is used only in error messages.
+///
+/// # Errors
+///
+/// Fails on malformed INI, unknown sections or keys, and invalid values.
 pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, ConfigError> {
     let mut file = IniFile::parse(file_name, text)?;
     let mut config = GroupConfig::default();
@@ -18,12 +22,13 @@ pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, Co
 /// Writes a `group.N.ini` that [`parse_group_config`] reads back to the same value.
 pub fn render_group_config(config: &GroupConfig) -> String {
     let mut writer = IniWriter::default();
-    // Only a free text can be unwritable, and this file has none.
+    // Only free text can fail to be written, and the only such value here is the path in `connection`.
     let _ = sections(&mut FileVisitor::Write(&mut writer), &mut config.clone());
     writer.finish()
 }
 
-/// The part of a `group.N.ini` that applies only at a start: a running node reads its allowlist again.
+/// Returns the text of a `group.N.ini` without its `[sdk_allowlist]` section. A running node reloads that section,
+/// whereas the remaining settings apply only when the group starts.
 pub fn without_allowlist(text: &str) -> String {
     let Some((before, list)) = text.split_once("\n[sdk_allowlist]") else {
         return text.to_owned();
@@ -32,7 +37,7 @@ pub fn without_allowlist(text: &str) -> String {
     [before, after.unwrap_or_default()].concat()
 }
 
-/// The keys of `group.N.ini`.
+/// Returns a description of every key of `group.N.ini`, for the generated reference page.
 pub fn group_settings() -> Vec<Setting> {
     let mut settings = vec![];
     let _ = sections(&mut FileVisitor::Describe(&mut settings), &mut GroupConfig::default());
@@ -111,7 +116,7 @@ fn tx_execute(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     s.value("enable_parallel", &mut c.enable_parallel, boolean(), "Run the transactions of a block on several cores. It changes no result.")
 }
 
-/// Both files have this section.
+/// Reads, writes or describes the `[flow_control]` section, which exists in both `config.ini` and `group.N.ini`.
 #[rustfmt::skip]
 pub(super) fn flow_control(file: &mut FileVisitor<'_>, c: &mut FlowLimits) -> Rows {
     file.unless(*c == FlowLimits::default(), &["flow_control"], |s| {

@@ -3,25 +3,25 @@
 use super::conflicts::Conflict;
 use super::group::{GroupConfig, StorageEngine};
 
-/// The places that may have a group's ledger.
+/// Which of a node's own data sources may hold a group's ledger.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Available {
-    /// The node's disk has a ledger, or its copy of a database.
+    /// Whether the node's disk has a ledger, or a local copy of an external database.
     pub on_disk: bool,
-    /// The database of `[storage] connection` has a ledger.
+    /// Whether the external database named by `[storage] connection` has a ledger.
     pub in_database: bool,
-    /// The node has a backup target that may hold a backup.
+    /// Whether the node has a backup target that may hold a backup.
     pub in_backups: bool,
 }
 
 /// The origin of a group's ledger. Every source but the disk is verified against the node's checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LedgerSource {
-    /// The node goes on with the ledger that it has.
+    /// The node continues with the ledger on its disk.
     Disk,
-    /// The node joins from its database.
+    /// The node rebuilds its local ledger from its external database.
     Database,
-    /// The node joins from its newest backup.
+    /// The node restores the ledger from its newest backup.
     Backup,
     /// The node joins from its peers' newest snapshot, or fetches all blocks if the group has no snapshot yet.
     Snapshot,
@@ -30,10 +30,13 @@ pub enum LedgerSource {
 }
 
 impl GroupConfig {
-    /// Chooses the source of the ledger. The node's own data come first, because no peer may have their newest blocks.
+    /// Chooses where the node gets the group's ledger from. Its own disk, database and backups come before its peers,
+    /// because they may hold blocks that no peer has.
     ///
     /// # Errors
-    /// The settings cannot work together. This does not depend on `available`, so an operator can ask before it restarts a node.
+    ///
+    /// Fails if the storage settings conflict. This does not depend on `available`, so the operator can check it before
+    /// it restarts a node.
     pub fn ledger_source(&self, available: Available) -> Result<LedgerSource, Conflict> {
         let has_connection = !self.store.connection.is_empty();
         if self.storage != StorageEngine::RocksDb && !has_connection {

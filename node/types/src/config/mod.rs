@@ -1,8 +1,9 @@
-//! The files of one node that may change: `config.ini`, `group.N.ini`, `nodes.json`.
+//! A node's editable configuration files: `config.ini`, `group.N.ini` and `nodes.json`.
 //!
-//! FISCO BCOS 2.x keeps its words; where the seeds or 3.x spell a key differently both are read. Absent keys take the
-//! defaults of [`NodeConfig::default`] and [`GroupConfig::default`]. Keys of FISCO's that change nothing here are accepted
-//! and not kept; anything else unknown is an error.
+//! Keys have the names that FISCO BCOS 2.x uses. Where FISCO 3.x or the project's seed documents spell a key
+//! differently, both spellings are read. Missing keys take the values of [`NodeConfig::default`] and
+//! [`GroupConfig::default`]. FISCO keys that have no effect here are accepted and ignored; any other unknown key is an
+//! error.
 
 mod address;
 mod conflicts;
@@ -29,20 +30,21 @@ pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};
 pub use ports::{PORTS_VARIABLE, Ports, PortsError};
 pub use table::Setting;
 
-/// The file in a node's data folder with the token that administers it over a plain loopback port.
+/// The name of the file, in a node's data folder, with the token that authorises administrative RPC methods on a
+/// loopback port without TLS.
 pub const ADMIN_TOKEN_FILE: &str = "admin.token";
 
 /// Why a configuration file is not accepted or cannot be written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// The file is not the INI it should be, or a value is not what its key takes.
+    /// The INI syntax, a key or a value is invalid.
     #[error(transparent)]
     Ini(#[from] crate::ini_file::IniError),
-    /// Every value is readable, but two of them do not go together.
+    /// The values are valid individually, but their combination is not.
     #[error("{file}: {what}")]
     Rule {
         file: String,
-        /// The rule, with the keys it is about and what is accepted.
+        /// A description of the violated rule, with the keys involved and the accepted values.
         what: String,
     },
 }

@@ -11,9 +11,9 @@ use crate::{GroupId, NodeId};
 /// The configuration of a node. Paths are relative to the folder of `config.ini` unless they are absolute.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct NodeConfig {
-    /// `[rpc]`: where clients are served.
+    /// The listeners and limits for clients (`[rpc]`).
     pub rpc: RpcConfig,
-    /// `[p2p]`: where peers are served and dialled.
+    /// The listener for peers, and the peers to connect to (`[p2p]`).
     pub p2p: P2pConfig,
     /// `[metrics]`: where `/metrics`, `/livez` and `/readyz` are served.
     pub metrics: MetricsConfig,
@@ -21,28 +21,28 @@ pub struct NodeConfig {
     pub blacklist: Blacklist,
     /// `[certificate_whitelist]`: when not empty, only these nodes are admitted.
     pub whitelist: BTreeSet<NodeId>,
-    /// `[group]`: where group files and data are.
+    /// The folders of the groups' configuration files and ledgers (`[group]`).
     pub groups: GroupPaths,
-    /// `[network_security]`: key and certificates.
+    /// The files with the node's key and certificates (`[network_security]`).
     pub security: NetworkSecurity,
-    /// `[chain]`.
+    /// The consortium's chain id and cryptographic edition (`[chain]`).
     pub chain: ChainConfig,
-    /// `[log]`.
+    /// The logging settings (`[log]`).
     pub log: LogConfig,
-    /// `[flow_control]`, for all groups together.
+    /// The limits on request rate and outgoing bandwidth for all groups together (`[flow_control]`).
     pub flow: FlowLimits,
-    /// `[backup]`, for all groups.
+    /// The backup settings, which apply to all groups (`[backup]`).
     pub backup: BackupConfig,
-    /// `[storage_security]`.
+    /// The settings for encryption at rest (`[storage_security]`).
     pub encryption: EncryptionConfig,
 }
 
-/// `[storage_security]`: encryption at rest.
+/// The settings for encryption at rest: the `[storage_security]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EncryptionConfig {
-    /// `enable`.
+    /// Whether ledgers and vote logs are encrypted on disk.
     pub enable: bool,
-    /// `key_folder`: the folder with the files that [`crate::encryption`] names.
+    /// The folder with the wrapping key, or with Vault's address and token. [`crate::encryption`] lists the files.
     pub key_folder: String,
 }
 
@@ -55,38 +55,39 @@ impl Default for EncryptionConfig {
     }
 }
 
-/// `[rpc]`.
+/// The listeners and limits for clients: the `[rpc]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RpcConfig {
-    /// `jsonrpc_listen_ip` (or the older `listen_ip`).
+    /// The address on which JSON-RPC is served (`jsonrpc_listen_ip`, or the older `listen_ip`).
     pub listen_ip: IpAddr,
-    /// `jsonrpc_listen_port`.
+    /// The port for JSON-RPC over HTTP and WebSocket (`jsonrpc_listen_port`).
     pub listen_port: u16,
-    /// `channel_listen_ip` (or the older `listen_ip`).
+    /// The address on which FISCO's SDK protocol, the channel, is served (`channel_listen_ip`, or the older
+    /// `listen_ip`).
     pub channel_listen_ip: IpAddr,
-    /// `channel_listen_port`.
+    /// The port for FISCO's SDK protocol, the channel.
     pub channel_listen_port: u16,
-    /// `default_group`: the group served at `/`; without it, the smallest group of the node.
+    /// The group that is served at the path `/`. `None` selects the node's lowest group id.
     pub default_group: Option<GroupId>,
-    /// `tls_cert`, `tls_key`, `tls_client_ca`, `tls_client_auth`: plain HTTP without.
+    /// The TLS settings of the JSON-RPC port (the `tls_*` keys), or `None` for plain HTTP.
     pub tls: Option<RpcTls>,
-    /// `channel_cert` and the other files of the channel's TLS.
+    /// The certificate and key files for the port of FISCO's SDKs (`channel_cert` and related keys).
     pub channel_tls: ChannelTls,
-    /// `cors_origin.N`: the origins browsers may call from; all where none is named.
+    /// The web origins from which browsers may call (`cors_origin.N`). An empty list allows all.
     pub cors_origins: Vec<String>,
-    /// `max_connections`.
+    /// The maximum number of open connections, for all clients together.
     pub max_connections: u32,
-    /// `max_request_bytes`: of one body, batches included.
+    /// The maximum size of one request body in bytes. A batch counts as one request.
     pub max_request_bytes: u32,
-    /// `max_response_bytes`.
+    /// The maximum size of one response in bytes.
     pub max_response_bytes: u32,
-    /// `max_batch_requests`.
+    /// The maximum number of calls in one JSON-RPC batch.
     pub max_batch_requests: u32,
-    /// `max_subscriptions` of one WebSocket connection.
+    /// The maximum number of subscriptions on one WebSocket connection.
     pub max_subscriptions: u32,
-    /// `max_trace_bytes`: 0 refuses traces; without it, `max_response_bytes`.
+    /// The maximum size of one request's traces in bytes. 0 disables tracing, and `None` means `max_response_bytes`.
     pub max_trace_bytes: Option<u32>,
-    /// `disable_dynamic_group`.
+    /// Whether the RPC methods that create, start and stop groups are refused.
     pub disable_dynamic_group: bool,
 }
 
@@ -112,58 +113,62 @@ impl Default for RpcConfig {
     }
 }
 
-/// TLS of the RPC listener, apart from that between peers (spec/ledger.md 6).
+/// The TLS settings of the JSON-RPC listener, which are independent of the TLS between peers (spec/ledger.md 6).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RpcTls {
-    /// `tls_cert`: PEM, leaf first.
+    /// The path of the PEM file with the server's certificate chain, leaf first (`tls_cert`).
     pub certificate: String,
-    /// `tls_key`: PEM.
+    /// The path of the PEM file with the server's private key (`tls_key`).
     pub key: String,
-    /// `tls_client_ca`: PEM; when set, a certificate that a client shows has to be under it.
+    /// The path of the PEM file with the CAs against which client certificates are verified, if any (`tls_client_ca`).
     pub client_ca: Option<String>,
-    /// `tls_client_auth`: whether clients must show one. Only with `tls_client_ca`.
+    /// Whether clients must present a certificate (`tls_client_auth`). Applies only if `client_ca` is set.
     pub client_auth: ClientAuth,
 }
 
-/// TLS of the channel (ADR 0072). All files are PEM, and their paths start at the folder of `config.ini`.
+/// The TLS files for the channel, the port of FISCO's SDKs (ADR 0072). All are PEM files, with paths relative to the
+/// folder of `config.ini`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChannelTls {
-    /// `channel_cert`, leaf first; without it, the node's own.
+    /// The file with the server's certificate chain, leaf first (`channel_cert`). `None` selects the node's own
+    /// certificate.
     pub certificate: Option<String>,
-    /// `channel_key`; without it, the node's own.
+    /// The file with the server's private key (`channel_key`). `None` selects the node's own key.
     pub key: Option<String>,
-    /// `channel_client_ca`; without it, the chain certificates.
+    /// The file with the CAs of client certificates (`channel_client_ca`). `None` selects the consortium's root
+    /// certificates.
     pub client_ca: Option<String>,
-    /// `channel_secp256k1_cert`: for clients that know no other curve.
+    /// The file with a second server certificate, for clients that support only the curve secp256k1
+    /// (`channel_secp256k1_cert`).
     pub secp256k1_certificate: Option<String>,
-    /// `channel_secp256k1_key`.
+    /// The file with the private key of the secp256k1 server certificate (`channel_secp256k1_key`).
     pub secp256k1_key: Option<String>,
 }
 
-/// Whether clients of a TLS listener show a certificate.
+/// Whether the clients of a TLS listener must present a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum ClientAuth {
-    /// `required`: a client without one is not served.
+    /// A client without a certificate is refused.
     #[default]
     Required,
-    /// `optional`: a client without one reads and submits, and administers nothing.
+    /// A client without a certificate may read and submit transactions, but not call administrative methods.
     Optional,
 }
 
-/// `[p2p]`.
+/// The settings for connections between nodes: the `[p2p]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct P2pConfig {
-    /// `listen_ip`.
+    /// The address on which the node accepts connections from peers.
     pub listen_ip: IpAddr,
-    /// `listen_port`.
+    /// The port on which the node accepts connections from peers.
     pub listen_port: u16,
     /// `node.N`: the peers to dial, besides those in `nodes.json`.
     pub nodes: Vec<PeerAddress>,
-    /// `nodes_path`: the folder of the peer list.
+    /// The folder that contains the peer list file, `nodes_file`.
     pub nodes_path: String,
-    /// `nodes_file`: the peer list; it may be missing when `node.N` names the peers.
+    /// The name of the JSON file that lists peers. The file may be missing if `node.N` keys name the peers.
     pub nodes_file: String,
-    /// `max_nodes_limit`: peers at the same time.
+    /// The maximum number of connected peers (`max_nodes_limit`).
     pub max_nodes: u32,
 }
 
@@ -180,12 +185,12 @@ impl Default for P2pConfig {
     }
 }
 
-/// `[metrics]`, a section of our own.
+/// The listener for metrics and health probes: the `[metrics]` section of `config.ini`, which FISCO does not have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetricsConfig {
-    /// `listen_ip`.
+    /// The address on which metrics and health probes are served.
     pub listen_ip: IpAddr,
-    /// `listen_port`.
+    /// The port on which metrics and health probes are served.
     pub listen_port: u16,
 }
 
@@ -198,23 +203,24 @@ impl Default for MetricsConfig {
     }
 }
 
-/// `[certificate_blacklist]`: FISCO's nodeIDs, and agencies and certificate serials beside them.
+/// The nodes, agencies and certificates that are refused (`[certificate_blacklist]`). FISCO's own list supports only
+/// nodeIDs.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Blacklist {
-    /// `crl.N`.
+    /// The refused nodes (`crl.N`).
     pub node_ids: BTreeSet<NodeId>,
-    /// `agency.N`: the common name of an agency certificate.
+    /// The refused agencies, by the common name of their certificate (`agency.N`).
     pub agencies: BTreeSet<String>,
-    /// `serial.N`: lower-case hex without leading zeros.
+    /// The serial numbers of refused certificates, in lower-case hex without leading zeros (`serial.N`).
     pub serials: BTreeSet<String>,
 }
 
-/// `[group]`.
+/// The folders of the groups' files: the `[group]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupPaths {
-    /// `group_data_path`.
+    /// The folder that holds the groups' ledgers (`group_data_path`).
     pub data_path: String,
-    /// `group_config_path`: where `group.N.genesis` and `group.N.ini` are.
+    /// The folder that holds `group.N.genesis` and `group.N.ini` (`group_config_path`).
     pub config_path: String,
 }
 
@@ -227,38 +233,43 @@ impl Default for GroupPaths {
     }
 }
 
-/// `[network_security]`; file names are relative to `data_path`.
+/// The files with the node's key and certificates: the `[network_security]` section of `config.ini`. File names are
+/// relative to `data_path`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NetworkSecurity {
-    /// `data_path`.
+    /// The folder with the key and certificate files.
     pub data_path: String,
-    /// `key`.
+    /// The name of the file with the node's private key.
     pub key: String,
-    /// `cert`: the node's certificate, then its agency's.
+    /// The name of the file with the node's certificate, followed by its agency's (`cert`).
     pub certificate: String,
-    /// `ca_cert`: the chain certificates that are trusted.
+    /// The name of the file with the consortium's trusted root certificates (`ca_cert`).
     pub chain_certificates: String,
-    /// `check_cert_issuer`. Its default depends on the port (ADR 0073).
+    /// Whether client certificates issued by other agencies are refused. If `None`, the channel port refuses them and
+    /// the HTTP port does not (ADR 0073).
     pub check_cert_issuer: Option<bool>,
 }
 
 impl NetworkSecurity {
-    /// Whether the channel refuses the client certificates of other agencies, as FISCO's does by default.
+    /// Returns whether the channel port refuses client certificates issued by other agencies. As in FISCO, it does by
+    /// default.
     pub fn checks_issuer_on_channel(&self) -> bool {
         self.check_cert_issuer.unwrap_or(true)
     }
 
-    /// Whether the port of HTTP and WebSocket does. It usually serves clients without any certificate, so by default it does not.
+    /// Returns whether the HTTP and WebSocket port refuses client certificates issued by other agencies. By default it
+    /// does not, because it usually serves clients without any certificate too.
     pub fn checks_issuer_on_http(&self) -> bool {
         self.check_cert_issuer.unwrap_or(false)
     }
 
-    /// Up to 2.4, FISCO had a program for each edition, and only the key's name tells its files apart.
+    /// Returns whether the key file has the SM edition's default name. Up to version 2.4, FISCO had a separate program
+    /// for each edition, so only this name shows the edition of such a configuration.
     pub(super) fn names_sm_key(&self) -> bool {
         self.key == IdentityFiles::of(Cryptography::Sm).key
     }
 
-    /// The files of an edition, below `conf/`.
+    /// Returns the default settings for an edition, with its usual file names in `conf/`.
     pub fn of(cryptography: Cryptography) -> Self {
         let files = IdentityFiles::of(cryptography);
         Self {
@@ -280,18 +291,18 @@ impl Default for NetworkSecurity {
 /// FISCO's names for a node's identity files. In the SM edition each begins with `gm`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IdentityFiles {
-    /// The chain certificates that are trusted.
+    /// The name of the file with the consortium's trusted root certificates.
     pub chain_certificates: &'static str,
-    /// The node's certificate, then its agency's.
+    /// The name of the file with the node's certificate, followed by its agency's.
     pub certificate: &'static str,
-    /// The node's private key.
+    /// The name of the file with the node's private key.
     pub key: &'static str,
-    /// The nodeID that the node is believed to have.
+    /// The name of the file with the nodeID that the node is expected to have.
     pub node_id: &'static str,
 }
 
 impl IdentityFiles {
-    /// The names of an edition.
+    /// Returns the file names for a cryptographic edition.
     pub const fn of(cryptography: Cryptography) -> Self {
         match cryptography {
             Cryptography::Standard => Self {
@@ -310,12 +321,12 @@ impl IdentityFiles {
     }
 }
 
-/// `[chain]`.
+/// Identifies the node's consortium: the `[chain]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainConfig {
-    /// `id`.
+    /// The consortium's chain id.
     pub id: u64,
-    /// `sm_crypto`.
+    /// Whether the consortium uses the standard or the SM algorithms (`sm_crypto`).
     pub cryptography: Cryptography,
 }
 
@@ -328,22 +339,22 @@ impl Default for ChainConfig {
     }
 }
 
-/// `[log]`.
+/// The logging settings: the `[log]` section of `config.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogConfig {
-    /// `enable`.
+    /// Whether the node writes a log.
     pub enable: bool,
-    /// `log_path`.
+    /// The folder of the log files (`log_path`).
     pub path: String,
-    /// `level`.
+    /// The least severe level that is logged.
     pub level: LogLevel,
-    /// `format`, a key of our own.
+    /// The format of log lines, text or JSON. These values are an extension to FISCO's settings.
     pub format: LogFormat,
-    /// `enable_console_output`.
+    /// Whether the log goes to standard error instead of files (`enable_console_output`).
     pub console: bool,
-    /// `max_log_file_size`, MB.
+    /// The maximum size of one log file, in MiB (`max_log_file_size`).
     pub max_file_mb: u32,
-    /// `max_log_files`, a key of our own: older files are removed.
+    /// The number of old log files to keep (`max_log_files`, which FISCO does not have).
     pub max_files: u32,
 }
 
@@ -361,26 +372,26 @@ impl Default for LogConfig {
     }
 }
 
-/// The log levels, from the quietest.
+/// A log level. The variants are ordered from least to most verbose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogLevel {
-    /// Failures.
+    /// Logs only failures.
     Error,
-    /// Potential problems.
+    /// Logs potential problems as well as failures.
     Warning,
     /// Informational messages.
     Info,
     /// Details for debugging.
     Debug,
-    /// Every step.
+    /// The most verbose level, which logs individual steps.
     Trace,
 }
 
-/// The form of a log line.
+/// The format of log lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }

@@ -1,4 +1,4 @@
-//! `config.ini` ⇄ [`NodeConfig`].
+//! Reads and writes `config.ini`, the file form of [`NodeConfig`], and defines its keys.
 
 use std::net::IpAddr;
 
@@ -34,7 +34,8 @@ enum RpcTlsError {
     Incomplete,
 }
 
-/// Origins are compared byte by byte with a browser's `Origin` header, which has no path.
+/// Returns the syntax of a CORS origin. A path is rejected, because the value is compared byte by byte with a browser's
+/// `Origin` header, which has none.
 fn origin() -> Syntax<String> {
     let is_origin = |text: &str| {
         text.split_once("://")
@@ -46,7 +47,11 @@ fn origin() -> Syntax<String> {
     )
 }
 
-/// Reads a `config.ini`; `file_name` is for errors only.
+/// Parses the text of a `config.ini`. `file_name` is used only in error messages.
+///
+/// # Errors
+///
+/// Fails on malformed INI, unknown sections or keys, invalid values, and incomplete TLS settings.
 pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, ConfigError> {
     let mut file = IniFile::parse(file_name, text)?;
     let mut config = NodeConfig::default();
@@ -60,7 +65,11 @@ pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, Conf
     Ok(config)
 }
 
-/// Writes every default out. A text that [`parse_node_config`] would not read back is refused.
+/// Returns the text of a `config.ini`, with default values written out.
+///
+/// # Errors
+///
+/// Fails if a string value cannot be written in a form that [`parse_node_config`] reads back unchanged.
 pub fn render_node_config(config: &NodeConfig) -> Result<String, ConfigError> {
     let mut writer = IniWriter::default();
     let mut tls = config.rpc.tls.clone().map(TlsKeys::of).unwrap_or_default();
@@ -68,7 +77,7 @@ pub fn render_node_config(config: &NodeConfig) -> Result<String, ConfigError> {
     Ok(writer.finish())
 }
 
-/// The keys of `config.ini`.
+/// Returns a description of every key of `config.ini`, for the generated reference page.
 pub fn node_settings() -> Vec<Setting> {
     let mut settings = vec![];
     let _ = sections(
@@ -106,7 +115,9 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
     })
 }
 
-/// The edition gives the default names of key files. FISCO's older files name no edition, and then the key's name tells it.
+/// Reads, writes or describes `[chain]` and `[network_security]`, which depend on each other. The edition determines
+/// the default names of the key files. FISCO's older files state no edition, which is then inferred from the key file's
+/// name.
 fn edition(file: &mut FileVisitor<'_>, c: &mut NodeConfig) -> Rows {
     let mut is_sm = (!file.is_read()).then(|| c.chain.cryptography.sm_crypto());
     file.section(&["chain"], |s| {
@@ -244,7 +255,8 @@ fn port() -> Syntax<u16> {
     number(1..=u16::MAX)
 }
 
-/// FISCO's release candidates give a pattern such as `%level|%msg`, which is read as text.
+/// Returns the syntax of `[log] format`. A pattern such as `%level|%msg`, found in the files of FISCO's release
+/// candidates, selects the text format.
 fn log_format() -> Syntax<LogFormat> {
     let words = choice(&[("text", LogFormat::Text), ("json", LogFormat::Json)]);
     Syntax {
@@ -253,7 +265,8 @@ fn log_format() -> Syntax<LogFormat> {
     }
 }
 
-/// Serials are written in many ways (`0A:1b`); kept is the one without separators and leading zeros.
+/// Normalises a certificate serial such as `0A:1b` to lower-case hex without colons or leading zeros. Returns `None`
+/// unless 1 to 40 hex digits remain.
 fn read_serial(text: &str) -> Option<String> {
     let digits: String = text
         .chars()
@@ -265,7 +278,7 @@ fn read_serial(text: &str) -> Option<String> {
     valid.then(|| short.to_owned())
 }
 
-/// The four keys of [`RpcTls`], before their combination is checked.
+/// The values of the four `tls_*` keys of `[rpc]`, before they are validated and combined into an [`RpcTls`].
 #[derive(Default)]
 struct TlsKeys {
     certificate: Option<String>,

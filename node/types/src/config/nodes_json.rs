@@ -1,39 +1,39 @@
-//! `nodes.json`: `{"nodes":["host:port", …]}`, FISCO 3.x's list of peers.
+//! Reads and writes `nodes.json`, FISCO 3.x's list of peers, which has the form `{"nodes":["host:port", …]}`.
 
 use serde::{Deserialize, Serialize};
 
 use super::{PeerAddress, PeerAddressError};
 use crate::ini_file::FILE_BYTES_MAX;
 
-/// Peers a list may have.
+/// The maximum number of peers in `nodes.json`.
 const PEERS_MAX: usize = 10_000;
 
 /// Why a `nodes.json` is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NodesJsonError {
-    /// Too long to be a list of peers.
+    /// The file has too many bytes or too many peers.
     #[error("{file} has {found} {unit}; at most {accepted} are accepted")]
     TooLong {
         file: String,
-        /// How many there are.
+        /// The number of bytes or peers in the file.
         found: usize,
-        /// Of what.
+        /// What was counted: "bytes" or "peers".
         unit: &'static str,
-        /// The bound.
+        /// The maximum accepted number of bytes or peers.
         accepted: usize,
     },
-    /// Not the JSON it should be.
+    /// The file is not valid JSON, or has the wrong structure.
     #[error("{file}: {why}; accepted is {{\"nodes\":[\"host:port\", …]}}")]
     Malformed {
         file: String,
         /// The parser's error message, with line and column.
         why: String,
     },
-    /// An entry that is no peer address.
+    /// An entry of the list is not a valid peer address.
     #[error("{file}: nodes[{index}]: {source}")]
     Peer {
         file: String,
-        /// The position in the list, from 0.
+        /// The zero-based position of the invalid entry in the list.
         index: usize,
         source: PeerAddressError,
     },
@@ -45,7 +45,11 @@ struct Document<T> {
     nodes: Vec<T>,
 }
 
-/// Reads a `nodes.json`; `file_name` is for errors only.
+/// Parses the text of a `nodes.json` into peer addresses. `file_name` is used only in error messages.
+///
+/// # Errors
+///
+/// Fails if the file is too large or malformed, or contains an invalid address.
 pub fn parse_nodes_json(file_name: &str, text: &str) -> Result<Vec<PeerAddress>, NodesJsonError> {
     let too_long = |found, unit, accepted| NodesJsonError::TooLong {
         file: file_name.to_owned(),
@@ -73,10 +77,10 @@ pub fn parse_nodes_json(file_name: &str, text: &str) -> Result<Vec<PeerAddress>,
     document.nodes.iter().enumerate().map(read).collect()
 }
 
-/// Writes a `nodes.json`.
+/// Returns the text of a `nodes.json` that lists these peers.
 pub fn render_nodes_json(nodes: &[PeerAddress]) -> String {
     let nodes = nodes.iter().map(ToString::to_string).collect();
-    // Writing a list of texts into memory has no failure.
+    // Serialising a list of strings cannot fail.
     let mut text = serde_json::to_string_pretty(&Document::<String> { nodes }).unwrap_or_default();
     text.push('\n');
     text

@@ -1,28 +1,28 @@
-//! The four ports of a node, and their form in its environment.
+//! The four ports on which a node listens, and the environment variable that overrides them.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// The environment variable with a node's [`Ports`]. It goes before `config.ini`.
+/// The name of the environment variable that sets a node's [`Ports`]. It takes precedence over `config.ini`.
 pub const PORTS_VARIABLE: &str = "ALTHING_PORTS";
 
-/// The ports of one node.
+/// The TCP ports on which one node listens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ports {
-    /// Node to node.
+    /// The port for connections between nodes.
     pub p2p: u16,
-    /// FISCO's channel protocol.
+    /// The port for FISCO's SDK protocol, the channel.
     pub channel: u16,
-    /// JSON-RPC, HTTP and WebSocket.
+    /// The port for JSON-RPC over HTTP and WebSocket.
     pub rpc: u16,
-    /// `/metrics`, `/livez`, `/readyz`.
+    /// The port for `/metrics`, `/livez` and `/readyz`.
     pub metrics: u16,
 }
 
 impl Ports {
-    /// The ports of the first node of a machine, and of every node in a cluster.
+    /// The default ports, which the first node on a machine and every node on Kubernetes use.
     pub const FIRST: Self = Self {
         p2p: 30300,
         channel: 20200,
@@ -30,13 +30,13 @@ impl Ports {
         metrics: 9545,
     };
 
-    /// The ports in order: p2p, channel, rpc, metrics.
+    /// Returns the ports in the order p2p, channel, rpc, metrics.
     pub const fn all(&self) -> [u16; 4] {
         [self.p2p, self.channel, self.rpc, self.metrics]
     }
 }
 
-/// A text that is not [`Ports`].
+/// The error for a string that cannot be parsed as [`Ports`]: four non-zero ports, separated by commas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "accepted are the p2p, channel, RPC and metrics ports, each from 1 to 65535, such as {}",
@@ -44,7 +44,7 @@ impl Ports {
 )]
 pub struct PortsError;
 
-/// In the order of [`Ports::all`], separated by commas.
+/// Formats the ports as a comma-separated list, in the order of [`Ports::all`].
 impl fmt::Display for Ports {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.all().map(|port| port.to_string()).join(","))

@@ -1,33 +1,36 @@
-//! One description of a configuration file, from which it is read, written and documented.
+//! Lets one definition of a configuration file's keys drive its parsing, writing and documentation.
 //!
-//! A section is a function with one call for each key. The same function fills a value from a file, writes the value, or lists the keys.
+//! Each section is defined by a function that calls a visitor once per key. Depending on the visitor, that function
+//! fills a struct from a file, writes the struct to a file, or lists the keys.
 
 use crate::ini_file::syntax::Syntax;
 use crate::ini_file::{IniError, IniFile, IniWriter, SectionReader};
 
-/// One key, as docs/configuration.md shows it.
+/// The documentation of one configuration key, from which docs/configuration.md is generated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
-    /// Without brackets.
+    /// The name of the key's INI section, without brackets.
     pub section: &'static str,
-    /// Ends in `.N` for a list.
+    /// The name of the key. For a list, it ends in `.N`.
     pub key: String,
-    /// As errors word it.
+    /// A description of the valid values, the same as in error messages.
     pub accepted: String,
-    /// As it is written in the file.
+    /// The default value as it would be written in the file, if the key has one.
     pub default: Option<String>,
-    /// With its unit.
+    /// A description of what the key does, including its unit.
     pub meaning: &'static str,
 }
 
 pub(super) type Rows = Result<(), IniError>;
 
+/// The operation to apply to each section of a configuration file: read it, write it or document it.
 pub(super) enum FileVisitor<'a> {
     Read(&'a mut IniFile),
     Write(&'a mut IniWriter),
     Describe(&'a mut Vec<Setting>),
 }
 
+/// The operation to apply to each key of a section: read it, write it or document it.
 pub(super) enum SectionVisitor<'a> {
     Read(&'a mut SectionReader),
     Write(&'a mut IniWriter),
@@ -39,7 +42,8 @@ impl FileVisitor<'_> {
         matches!(self, Self::Read(_))
     }
 
-    /// The first name is written; the others are FISCO's older ones.
+    /// Visits one section, whose keys `rows` defines. The first of `names` is used for writing; the others are FISCO's
+    /// older names, which are accepted when reading.
     pub(super) fn section(
         &mut self,
         names: &[&'static str],
@@ -57,7 +61,7 @@ impl FileVisitor<'_> {
         }
     }
 
-    /// A section of FISCO without a setting of this node. It is never written.
+    /// Visits a FISCO section that has no effect on this node. The section is accepted when reading, but never written.
     pub(super) fn foreign(
         &mut self,
         names: &[&'static str],
@@ -66,7 +70,7 @@ impl FileVisitor<'_> {
         self.unless(true, names, rows)
     }
 
-    /// A section that is not written while it has only defaults.
+    /// Visits a section like `section`, but omits it from a written file if `is_default` is true.
     pub(super) fn unless(
         &mut self,
         is_default: bool,
@@ -81,7 +85,8 @@ impl FileVisitor<'_> {
 }
 
 impl SectionVisitor<'_> {
-    /// A missing key leaves the field as it is.
+    /// Reads, writes or documents one key, whose value is kept in `field`. When reading, a missing key leaves `field`
+    /// unchanged.
     pub(super) fn value<T>(
         &mut self,
         key: &'static str,
@@ -103,7 +108,7 @@ impl SectionVisitor<'_> {
         Ok(())
     }
 
-    /// An empty text counts as a missing key.
+    /// Reads, writes or documents a key with an optional string value. An empty string becomes `None`.
     pub(super) fn optional_text(
         &mut self,
         key: &'static str,
@@ -129,7 +134,7 @@ impl SectionVisitor<'_> {
         Ok(())
     }
 
-    /// The keys `prefix.0`, `prefix.1` and so on.
+    /// Reads, writes or documents a list that is stored in the keys `prefix.0`, `prefix.1` and so on.
     pub(super) fn list<T, C>(
         &mut self,
         prefix: &'static str,
@@ -162,7 +167,8 @@ impl SectionVisitor<'_> {
         Ok(())
     }
 
-    /// A key of FISCO for a feature that this node lacks. Only FISCO's default is accepted, so that no request passes silently.
+    /// Declares a FISCO key for a feature that this node lacks. Only FISCO's `default` is accepted, so that a different
+    /// value is never silently ignored.
     pub(super) fn fixed(&mut self, key: &'static str, default: &'static str) -> Rows {
         let accepted = format!("{default}: other values are not implemented");
         let syntax = Syntax::new(accepted, move |text| {
@@ -171,7 +177,8 @@ impl SectionVisitor<'_> {
         self.value(key, &mut None, syntax.optional(), "")
     }
 
-    /// Keys that tune parts of FISCO's node which this one does not have.
+    /// Declares keys that are accepted with any value and ignored, because they tune parts of FISCO that this node does
+    /// not have.
     pub(super) fn ignored(&mut self, keys: &[&'static str]) -> Rows {
         keys.iter()
             .try_for_each(|key| self.optional_text(key, &mut None, "Ignored."))

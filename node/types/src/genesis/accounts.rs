@@ -1,4 +1,5 @@
-//! The accounts of block 0: their text form, which manifests, files and the canonical document share, and their rules.
+//! The accounts that a genesis creates in block 0, and their validation. Manifests, genesis files and the canonical
+//! document share one text form for them.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Address, B256, Bytes, U256};
 
-/// Bytes of a genesis' accounts as canonical JSON. `kubectl apply` copies a manifest into an annotation of at most 256 KiB (ADR 0063).
+/// The maximum size in bytes of the genesis accounts as canonical JSON. It must fit the 256 KiB annotation into which
+/// `kubectl apply` copies a manifest (ADR 0063).
 pub const ACCOUNTS_BYTES_MAX: usize = 192 * 1024;
-/// Numbers that JavaScript clients read without loss.
+/// The highest nonce of a genesis account: the largest integer that JavaScript clients can read safely.
 const NONCE_MAX: u64 = (1 << 53) - 1;
 
 /// The reason why one account of a genesis is refused.
@@ -50,38 +52,40 @@ pub enum AccountFault {
     SeatWithCode,
 }
 
-/// An account of block 0.
+/// The initial state of an account that the genesis creates in block 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GenesisAccount {
-    /// Wei.
+    /// The initial balance, in wei.
     pub balance: U256,
     pub nonce: u64,
-    /// Runtime code; no constructor runs.
+    /// The contract's runtime code, or empty for none. No constructor is run.
     pub code: Bytes,
-    /// Without the words that are zero.
+    /// The initial storage, from slot to value. Zero values are omitted.
     pub storage: BTreeMap<U256, U256>,
 }
 
-/// An account as it is written. Fields stand in the alphabetical order of the canonical document.
+/// A genesis account in its unvalidated text form. The fields are declared in alphabetical order, which the canonical
+/// JSON document requires.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AccountText {
-    /// `0x` and 40 hex digits.
+    /// The account's address, as `0x` and 40 hex digits.
     pub address: String,
-    /// Wei, in decimal or behind `0x`.
+    /// The balance in wei, in decimal or as `0x`-prefixed hex.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub balance: Option<String>,
-    /// `0x` and two hex digits a byte.
+    /// The contract's runtime code, as `0x`-prefixed hex.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nonce: Option<u64>,
-    /// Keys and values are `0x` and up to 64 hex digits.
+    /// The contract's storage. Each slot and value is `0x` and up to 64 hex digits.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub storage: BTreeMap<String, String>,
 }
 
-/// Why accounts are refused. It repeats no value but an address, because a misplaced one may be a private key.
+/// Why the accounts of a genesis are invalid. Messages quote no value except addresses, because a misplaced value could
+/// be a private key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AccountsError {
     #[error("entry {0}: the address is not 0x and 40 hex digits")]
@@ -94,7 +98,8 @@ pub enum AccountsError {
     TooLarge(usize),
 }
 
-/// The accounts of a genesis. Every value keeps the rules that do not depend on the rest of the genesis.
+/// The validated accounts of a genesis, by address. Rules that depend on other parts of the genesis are checked
+/// separately.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<AccountText>", into = "Vec<AccountText>")]
 pub struct Accounts(BTreeMap<Address, GenesisAccount>);
@@ -108,17 +113,17 @@ impl Accounts {
         self.0.get(address)
     }
 
-    /// Ascending by address.
+    /// Iterates over the accounts in ascending order of address.
     pub fn iter(&self) -> impl Iterator<Item = (&Address, &GenesisAccount)> {
         self.0.iter()
     }
 
-    /// The one spelling that equal accounts have, ascending by address.
+    /// Returns the accounts in their canonical text form, sorted by address.
     pub fn texts(&self) -> Vec<AccountText> {
         self.iter().map(|(address, account)| account.text(address)).collect()
     }
 
-    /// As in the canonical document.
+    /// Returns the accounts as the JSON array that the canonical genesis document contains.
     pub(super) fn json(&self) -> String {
         serde_json::to_string(&self.texts()).unwrap_or_default()
     }
@@ -211,7 +216,7 @@ impl GenesisAccount {
         }
     }
 
-    /// JSON of bounded length.
+    /// Returns a short JSON description of the account, in which code and storage are reduced to their size and hash.
     pub(super) fn summary(&self) -> String {
         let digest = |bytes: &[u8]| format!("{:#}", alloy_primitives::keccak256(bytes));
         let mut summary = serde_json::json!({"balance": self.balance.to_string(), "nonce": self.nonce});
@@ -225,7 +230,8 @@ impl GenesisAccount {
     }
 }
 
-/// Mixed case is a checksum (EIP-55). Coins at a mistyped address would be lost for good.
+/// Verifies the EIP-55 checksum of an address that is written in mixed case. Coins at a mistyped address would be lost
+/// for good.
 fn check_spelling(text: &str, address: &Address) -> Result<(), AccountFault> {
     let has = |case: fn(&u8) -> bool| text.bytes().skip(2).any(|digit| case(&digit));
     if has(u8::is_ascii_lowercase) && has(u8::is_ascii_uppercase) && text != address.to_checksum(None) {
@@ -234,7 +240,7 @@ fn check_spelling(text: &str, address: &Address) -> Result<(), AccountFault> {
     Ok(())
 }
 
-/// Whether Ethereum has a precompiled contract at this address, or keeps it for one.
+/// Returns whether the address is in the range reserved for Ethereum's precompiled contracts, 0x1 to 0x1ff.
 pub fn is_precompile(address: &Address) -> bool {
     matches!(small_number(address), Some(1..=0x1ff))
 }
@@ -243,7 +249,7 @@ fn small_number(address: &Address) -> Option<u32> {
     U256::from_be_slice(address.as_slice()).try_into().ok()
 }
 
-/// A number below 2^256, in decimal or behind `0x`.
+/// Parses a decimal or `0x`-prefixed hexadecimal number. Returns `None` if it is malformed or does not fit 256 bits.
 pub fn parse_quantity(text: &str) -> Option<U256> {
     hex_word(text).or_else(|| digits(text, 10))
 }
@@ -252,7 +258,8 @@ fn hex_word(text: &str) -> Option<U256> {
     digits(text.strip_prefix("0x").filter(|hex| hex.len() <= 64)?, 16)
 }
 
-/// The library alone would take an empty text and underscores.
+/// Parses a non-empty string of digits in the given radix. `U256::from_str_radix` alone would also accept an empty
+/// string and underscores.
 fn digits(text: &str, radix: u32) -> Option<U256> {
     let is_number = !text.is_empty() && text.chars().all(|digit| digit.is_digit(radix));
     U256::from_str_radix(text, radix.into()).ok().filter(|_| is_number)

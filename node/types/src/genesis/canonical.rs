@@ -1,8 +1,9 @@
-//! The canonical document of a genesis: the one sequence of bytes that equal values have, which agencies hash and sign
-//! and block 0 keeps.
+//! The canonical document of a genesis: its unique byte representation, which agencies hash and sign and which is
+//! stored with block 0.
 //!
-//! JSON without white space, keys in alphabetical order, every default explicit but those of `accounts`, nodeIDs and accounts in lower case and
-//! ascending order. A document that is not written this way is refused, so that one value never has two hashes.
+//! The document is JSON without white space. Keys are in alphabetical order, and nodeIDs and accounts are in lower case
+//! and sorted. Defaults are written out, except for the fields marked `skip_serializing_if`. Any other form is
+//! rejected, so that one genesis never has two hashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +16,12 @@ use super::{
 use crate::permissions::{Grantees, PermissionError, Permissions};
 use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
 
-/// Bytes a document may have: room for all sealers, seats and accounts that a genesis may have.
+/// The maximum size of a canonical genesis document in bytes. It has room for the most sealers, seats and accounts
+/// allowed.
 pub const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 
-/// The document. Fields stand in the alphabetical order of their names, which is the order they are written in.
+/// The JSON structure of the canonical genesis document. Fields are serialised in declaration order, which must stay
+/// alphabetical.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Document {
@@ -74,12 +77,18 @@ struct ConsensusDocument {
     r#type: ConsensusKind,
 }
 
+/// Serialises a genesis as canonical JSON. Equal values always give the same bytes.
 pub fn canonical_document(genesis: &Genesis) -> Vec<u8> {
-    // Writing plain structs into memory has no failure: no map with odd keys, no writer that ends.
+    // Serialisation cannot fail: all map keys are strings, and the output is in memory.
     serde_json::to_vec(&Document::from(genesis)).unwrap_or_default()
 }
 
-/// Reads a canonical document, and only a canonical one.
+/// Parses the canonical JSON document of a genesis.
+///
+/// # Errors
+///
+/// Fails if the document is too long, malformed, of another format version or not in canonical form, or if the genesis
+/// is invalid.
 pub fn parse_canonical(bytes: &[u8]) -> Result<Genesis, GenesisError> {
     if bytes.len() > DOCUMENT_BYTES_MAX {
         let text = format!("has {} bytes; at most {DOCUMENT_BYTES_MAX} are accepted", bytes.len());
@@ -103,23 +112,24 @@ pub fn parse_canonical(bytes: &[u8]) -> Result<Genesis, GenesisError> {
     Ok(genesis)
 }
 
-/// The hash of the canonical document, in the hash of the edition.
+/// Returns the genesis hash, which identifies a group's chain: `hash` applied to the canonical document.
 pub fn genesis_hash(genesis: &Genesis, hash: HashFn) -> B256 {
     hash(&canonical_document(genesis))
 }
 
-/// A field in which two genesis differ, in the words of the canonical document.
+/// A field whose value differs between two genesis configurations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct GenesisDifference {
-    /// The field, `consensus.timeoutMs`.
+    /// The path of the field in the canonical document, such as `consensus.timeoutMs`.
     pub field: String,
-    /// Its value on the left, as JSON.
+    /// The field's value in the first genesis, as JSON.
     pub left: String,
-    /// Its value on the right, as JSON.
+    /// The field's value in the second genesis, as JSON.
     pub right: String,
 }
 
-/// The fields in which two genesis differ; none when they are equal.
+/// Returns the fields in which two genesis configurations differ, including at most four accounts. The list is empty if
+/// they are equal.
 pub fn differences(left: &Genesis, right: &Genesis) -> Vec<GenesisDifference> {
     let as_value = |genesis| {
         let mut document = Document::from(genesis);
@@ -131,7 +141,8 @@ pub fn differences(left: &Genesis, right: &Genesis) -> Vec<GenesisDifference> {
     found
 }
 
-/// The first accounts that differ. Code and storage are abridged, since the result goes into logs and statuses.
+/// Returns the first four accounts that differ. Code and storage are summarised, because the result appears in logs and
+/// statuses.
 fn account_differences(left: &Accounts, right: &Accounts) -> Vec<GenesisDifference> {
     const SHOWN_MAX: usize = 4;
     let addresses: BTreeSet<_> = left.iter().chain(right.iter()).map(|(address, _)| address).collect();

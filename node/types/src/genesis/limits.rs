@@ -5,39 +5,44 @@ use std::ops::RangeInclusive;
 use super::{AccountFault, AccountsError, ConsensusConfig, ConsensusKind, Genesis, GenesisError};
 use crate::codec::{BLOCK_CONTENT_BYTES_MAX, SEALERS_MAX};
 
-/// Numbers that JavaScript clients read without loss.
+/// The largest integer that JavaScript clients can read without loss of precision.
 const SAFE_INTEGER: u64 = (1 << 53) - 1;
 
-/// The format allows more versions than a node supports; it checks its own limit when it opens the group.
+/// The protocol versions that a genesis may name. A node supports fewer, and checks its own limit when it opens the
+/// group.
 pub(super) const PROTOCOL_VERSIONS: RangeInclusive<u32> = 1..=65_535;
-/// Chain ids a consortium may have: what [`super::default_evm_chain_id`] can still turn into an EVM chain id.
+/// The valid chain ids of a consortium: those from which [`super::default_evm_chain_id`] can derive an EVM chain id.
 pub const CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER / 32_768;
-/// EVM chain ids wallets take.
+/// The valid EVM chain ids, limited to what wallets can represent.
 pub(super) const EVM_CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER;
-/// Milliseconds since 1970.
+/// The valid range for the time of block 0, in milliseconds since 1970.
 pub(super) const TIMESTAMPS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
-/// Transactions of a block.
+/// The valid range for the limit on transactions per block.
 pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=crate::codec::BLOCK_TRANSACTIONS_MAX;
-/// Timeout of view 0, milliseconds; spec/ledger.md 3 lets no round last longer than a minute.
+/// The valid range for the timeout of the first consensus round, in milliseconds. No round may last longer than a
+/// minute (spec/ledger.md 3).
 pub(super) const TIMEOUTS: RangeInclusive<u64> = 100..=60_000;
-/// Milliseconds between empty blocks.
+/// The valid range for the interval between an idle group's empty blocks, in milliseconds.
 pub(super) const HEARTBEATS: RangeInclusive<u64> = 100..=3_600_000;
-/// Milliseconds of a step. With longer ones, two skipped steps would outlast half a proof of life and count as a standstill.
+/// The valid range for the duration of an Aura step, in milliseconds. With longer steps, skipping two would take over
+/// half the lifetime of a liveness attestation, and the group would count as stalled.
 pub(super) const STEPS: RangeInclusive<u64> = 100..=10_000;
-/// Gas; the lower bound is FISCO's for `tx_gas_limit`.
+/// The valid range for the gas limit of a transaction. The minimum is that of FISCO's `tx_gas_limit`.
 pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
-/// Bytes of a block.
+/// The valid range for the block size limit, in bytes.
 pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_CONTENT_BYTES_MAX as u64;
-/// Blocks between two snapshots.
+/// The valid range for the number of blocks between two state snapshots.
 pub(super) const SNAPSHOT_INTERVALS: RangeInclusive<u64> = 10..=1_000_000;
-/// Weight of a seat.
+/// The valid range for the voting weight of a committee seat.
 pub(super) const WEIGHTS: RangeInclusive<u32> = 1..=1_000_000;
-/// Percent of the weight that a change must exceed (spec/governance.md 1: at least 50).
+/// The valid range for the committee's threshold: the percentage of the total weight that votes must exceed
+/// (spec/governance.md 1).
 pub(super) const THRESHOLDS: RangeInclusive<u32> = 50..=99;
-/// Seats a committee may have.
+/// The maximum number of seats in a governance committee.
 pub(super) const SEATS_MAX: usize = 256;
 
-/// Holds a genesis to its ranges and rules. `source` is the name of the text it came from.
+/// Validates the numeric ranges of a genesis and the rules between its fields. `source` names the file or document in
+/// errors.
 pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError> {
     let range = |field, found: u64, range: RangeInclusive<u64>| {
         if range.contains(&found) {
@@ -105,7 +110,8 @@ fn check_steps(source: &str, consensus: &ConsensusConfig) -> Result<(), GenesisE
     }
 }
 
-/// Refuses accounts that would replace a predeploy or disable a seat.
+/// Rejects a genesis account that has the address of a predeployed contract, or that puts code on a committee member's
+/// account, which could then not sign votes.
 fn check_accounts(genesis: &Genesis) -> Result<(), AccountsError> {
     let mut predeployed = genesis.predeploys.iter().map(|predeploy| predeploy.address());
     if let Some(address) = predeployed.find(|address| genesis.accounts.get(address).is_some()) {

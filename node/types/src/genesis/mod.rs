@@ -1,7 +1,9 @@
-//! The fixed config of a group: what `group.N.genesis` says and block 0 keeps for ever.
+//! The genesis: a group's initial configuration, which is read from `group.N.genesis` and stored permanently with block
+//! 0.
 //!
-//! Every default is explicit in a [`Genesis`]; two agencies that hold equal values render equal bytes, so the hash of the
-//! canonical document is what they compare.
+//! `parse` and `render` convert between the file and a [`Genesis`], in which all defaults are filled in. `limits` and
+//! `accounts` validate it. `canonical` serialises equal values to equal bytes, so that agencies can compare a single
+//! hash.
 
 mod accounts;
 mod canonical;
@@ -28,53 +30,53 @@ use serde::{Deserialize, Serialize};
 use crate::permissions::Permissions;
 use crate::{Address, FaultModel, GroupId, SealerSet, Snapshots, Steps};
 
-/// The format version of the canonical document.
+/// The format version of the canonical JSON document of a genesis.
 pub const FORMAT_VERSION: u32 = 1;
 /// The protocol version of a genesis that names none. It never changes, or a new release would compute another block 0 from the same file.
 pub const PROTOCOL_VERSION_DEFAULT: u32 = 1;
 /// FISCO's default gas limit of a transaction.
 pub const GAS_LIMIT_DEFAULT: u64 = 300_000_000;
-/// FISCO's default transactions in a block.
+/// The default maximum number of transactions in a block, as in FISCO.
 pub const TRANSACTIONS_DEFAULT: u32 = 1000;
-/// Bytes of a block unless genesis says otherwise.
+/// The default block size limit, in bytes.
 pub const BLOCK_BYTES_DEFAULT: u64 = 4 * 1024 * 1024;
-/// Blocks between two snapshots unless genesis says otherwise.
+/// The default number of blocks between two state snapshots.
 pub const SNAPSHOT_INTERVAL_DEFAULT: u64 = 10_000;
-/// FISCO's default round timeout.
+/// The default timeout of a consensus round in milliseconds, as in FISCO.
 pub const TIMEOUT_MS_DEFAULT: u64 = 3000;
 
-/// The fixed config of a group.
+/// The initial configuration of a group, from which block 0 is built. It never changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Genesis {
-    /// Protocol version of block 1.
+    /// The protocol version (the set of execution rules) with which the chain starts.
     pub protocol_version: u32,
     /// The consortium's chain id.
     pub chain_id: u64,
     pub group_id: GroupId,
-    /// The edition.
+    /// The edition: whether the group uses the standard or the SM algorithms.
     pub cryptography: Cryptography,
     /// Time of block 0, milliseconds since 1970.
     pub timestamp_ms: u64,
-    /// How blocks are agreed on.
+    /// The consensus protocol and its parameters.
     pub consensus: ConsensusConfig,
-    /// The sealers of block 1.
+    /// The initial sealers, which decide block 1.
     pub sealers: SealerSet,
-    /// The commitment scheme of the state root.
+    /// How the state root is computed.
     pub state: StateKind,
-    /// Every how many blocks the whole state is hashed.
+    /// The number of blocks between two snapshots, at which the whole state is hashed.
     pub snapshot_interval: u64,
     /// The chain id the EVM and Ethereum clients see.
     pub evm_chain_id: u64,
-    /// The hash inside the EVM.
+    /// The hash function that the EVM uses for its hash opcode, contract addresses and code hashes.
     pub evm_hash: EvmHash,
     pub evm_options: EvmOptions,
-    /// Gas a transaction may be given.
+    /// The maximum gas of one transaction.
     pub gas_limit: u64,
-    /// Bytes a block may have.
+    /// The maximum total size of a block's transactions, in bytes.
     pub block_bytes: u64,
     /// The accounts that vote on changes.
     pub committee: Committee,
-    /// The grantees of read, send and deploy until a vote changes them.
+    /// Who may read, send transactions and deploy contracts, until a vote changes it.
     pub permissions: Permissions,
     /// The balances and contracts of block 0.
     pub accounts: Accounts,
@@ -83,12 +85,13 @@ pub struct Genesis {
 }
 
 impl Genesis {
+    /// Returns the schedule of the group's state snapshots.
     pub fn snapshots(&self) -> Snapshots {
         Snapshots::every(self.snapshot_interval)
     }
 
-    /// A genesis with default settings, PBFT and an empty committee. Returns `None` if the chain id is too large to derive an EVM chain id
-    /// from.
+    /// Creates a genesis with default settings, PBFT and an empty committee. Returns `None` if the chain id is too
+    /// large to derive an EVM chain id from.
     pub fn with_defaults(chain_id: u64, group_id: GroupId, sealers: SealerSet) -> Option<Self> {
         Some(Self {
             protocol_version: PROTOCOL_VERSION_DEFAULT,
@@ -119,30 +122,30 @@ impl Genesis {
     }
 }
 
-/// The cryptographic edition of a consortium.
+/// The set of cryptographic algorithms that a consortium uses, called its edition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Cryptography {
-    /// P-256 identities, secp256k1 accounts, Keccak-256.
+    /// The standard edition: P-256 for node keys, secp256k1 for accounts, and Keccak-256 for hashes.
     Standard,
-    /// SM2, SM3, SM4.
+    /// The Chinese national algorithms: SM2 signatures, SM3 hashes and the SM4 cipher.
     Sm,
 }
 
 impl Cryptography {
-    /// The value of the `sm_crypto` key in `config.ini` and in a genesis.
+    /// Returns whether this is the SM edition, which is the value of `sm_crypto` in `config.ini` and in a genesis.
     pub const fn sm_crypto(self) -> bool {
         matches!(self, Self::Sm)
     }
 
-    /// The edition of which `sm_crypto` says so.
+    /// Returns the edition that a value of the `sm_crypto` setting selects.
     pub const fn of_sm_crypto(sm_crypto: bool) -> Self {
         if sm_crypto { Self::Sm } else { Self::Standard }
     }
 }
 
 impl std::fmt::Display for Cryptography {
-    /// As a manifest writes it.
+    /// Writes the edition's name as it is spelled in a manifest.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Standard => "Standard",
@@ -151,41 +154,44 @@ impl std::fmt::Display for Cryptography {
     }
 }
 
-/// How blocks are agreed on.
+/// A group's consensus protocol and its parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConsensusConfig {
-    /// The protocol.
+    /// The consensus protocol.
     pub kind: ConsensusKind,
-    /// Transactions a block may have.
+    /// The maximum number of transactions in a block.
     pub max_transactions: u32,
-    /// The timeout of view 0, milliseconds.
+    /// The timeout of the first consensus round at each height (view 0), in milliseconds.
     pub timeout_ms: u64,
-    /// Seal an empty block after this many idle milliseconds; none is on demand only.
+    /// The idle time in milliseconds after which an empty block is produced. With `None`, blocks are produced only on
+    /// demand.
     pub heartbeat_ms: Option<u64>,
-    /// The duration of a step, milliseconds. Aura has one, and no other protocol.
+    /// The duration of an Aura step in milliseconds, or `None` for other protocols.
     pub step_ms: Option<u64>,
 }
 
 impl ConsensusConfig {
-    /// The schedule of an Aura group.
+    /// Returns the step schedule of an Aura group, or `None` for other protocols.
     pub fn steps(&self) -> Option<Steps> {
         self.step_ms.and_then(Steps::new)
     }
 }
 
-/// The consensus protocols.
+/// A consensus protocol that a group can use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ConsensusKind {
     /// Practical Byzantine fault tolerance.
     Pbft,
-    /// Raft: crash faults only.
+    /// Raft, which tolerates crashed sealers but not malicious ones.
     Raft,
-    /// Authority round: a block in every step, made final by PBFT's votes.
+    /// Authority Round: sealers take turns to produce one block per fixed time step, and PBFT's votes make each block
+    /// final.
     Aura,
 }
 
 impl ConsensusKind {
+    /// Returns the kind of faults that this protocol tolerates.
     pub const fn fault_model(self) -> FaultModel {
         match self {
             Self::Pbft | Self::Aura => FaultModel::Byzantine,
@@ -194,17 +200,17 @@ impl ConsensusKind {
     }
 }
 
-/// The commitment scheme of the state root.
+/// How a block's state root is computed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum StateKind {
-    /// A digest of each block's change set, chained.
+    /// The state root is a hash of the parent's root and the block's state changes.
     Storage,
-    /// The Ethereum trie.
+    /// The state root is the root of Ethereum's Merkle Patricia trie.
     Mpt,
 }
 
-/// The hash inside the EVM.
+/// The hash function that the EVM uses for its hash opcode, contract addresses and code hashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EvmHash {
@@ -217,18 +223,18 @@ pub enum EvmHash {
 /// The ways in which a group's EVM may follow FISCO instead of Ethereum. All are off by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EvmOptions {
-    /// `block.timestamp` is in milliseconds. Headers keep seconds.
+    /// Whether contracts see `block.timestamp` in milliseconds. Headers always use seconds.
     pub millisecond_timestamps: bool,
-    /// The system contracts 0x5003 to 0x5005 exist.
+    /// Whether the privacy system contracts at 0x5003 to 0x5005 are enabled.
     pub privacy_contracts: bool,
 }
 
-/// The governance accounts of a group.
+/// The accounts that vote on changes to a group, with their weights and the threshold for a change to pass.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Committee {
-    /// The seats, ascending by account.
+    /// The voting accounts with their weights, sorted by address.
     pub seats: Vec<Seat>,
-    /// A change passes strictly above this percentage of the weight.
+    /// The percentage of the total weight that the votes for a change must exceed.
     pub threshold: u32,
 }
 
@@ -241,7 +247,7 @@ pub struct Seat {
     pub weight: u32,
 }
 
-/// Contracts a genesis may put into block 0.
+/// A well-known contract that a genesis can install in block 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Predeploy {
@@ -254,7 +260,7 @@ pub enum Predeploy {
 }
 
 impl Predeploy {
-    /// Where it is on public chains, and here.
+    /// Returns the contract's address, which is the same as on public Ethereum chains.
     pub const fn address(self) -> Address {
         match self {
             Self::Multicall3 => address!("cA11bde05977b3631167028862bE2a173976CA11"),
@@ -264,8 +270,8 @@ impl Predeploy {
     }
 }
 
-/// The EVM chain id of a group unless its genesis says otherwise: `chainId · 32768 + groupId`, which stays below 2^53 so
-/// that wallets take it. None when the chain id is too large for that.
+/// Returns a group's default EVM chain id, `chainId · 32768 + groupId`. Returns `None` if the result is not below 2^53,
+/// the limit of wallets.
 pub fn default_evm_chain_id(chain_id: u64, group: GroupId) -> Option<u64> {
     let id = chain_id.checked_mul(32_768)?.checked_add(u64::from(group.get()))?;
     (id < 1 << 53).then_some(id)

@@ -1,4 +1,5 @@
-//! `group.N.genesis` → [`Genesis`], in FISCO's spelling and that of the seeds (`reference`: FISCO BCOS 2.x, group.N.genesis).
+//! Parses `group.N.genesis` into a [`Genesis`]. It accepts the key names of FISCO BCOS 2.x and those of the project's
+//! seed documents.
 
 use std::collections::BTreeSet;
 
@@ -13,37 +14,42 @@ use crate::ini_file::{IniError, IniFile, SectionReader};
 use crate::permissions::{Grantees, Permission, Permissions};
 use crate::{GroupId, NodeId, SealerSet};
 
-/// FISCO's chain id when nothing says otherwise.
+/// The default chain id, as in FISCO.
 const CHAIN_ID_DEFAULT: u64 = 1;
-/// A change passes strictly above half of the weight unless genesis says otherwise.
+/// The default percentage of the committee's weight that the votes for a change must exceed.
 const THRESHOLD_DEFAULT: u32 = 50;
 
-/// Why a text is no genesis.
+/// An error from parsing or validating a genesis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GenesisError {
-    /// The file is not the INI it should be, or a value is not what its key takes.
+    /// The INI syntax, a key or a value is invalid.
     #[error(transparent)]
     Ini(#[from] IniError),
-    /// Every value is readable, but a rule between them, or of the ledger, does not hold.
+    /// A field is out of range or conflicts with another field.
     #[error("{source_name}: {field} is {found}; accepted is {accepted}")]
     Rule {
-        /// The file or document.
+        /// The name of the file or document that has the error.
         source_name: String,
-        /// The field, in the words of the canonical document.
+        /// The path of the invalid field in the canonical document, such as `consensus.timeoutMs`.
         field: &'static str,
         found: String,
         /// A description of the valid values.
         accepted: String,
     },
-    /// The accounts of block 0 break a rule.
+    /// The genesis accounts are invalid. The string names the file or document.
     #[error("{0}: accounts: {1}")]
     Accounts(String, AccountsError),
-    /// Not a canonical document.
+    /// The JSON document is malformed or not in canonical form.
     #[error("the canonical genesis document {0}")]
     Document(String),
 }
 
-/// Reads a `group.N.genesis`. Absent keys take FISCO's defaults; `file_name` is for errors only.
+/// Parses and validates the text of a `group.N.genesis`. Missing keys take FISCO's defaults. `file_name` is used only
+/// in error messages.
+///
+/// # Errors
+///
+/// Fails on malformed INI, unknown keys, missing required keys, and invalid or conflicting values.
 pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisError> {
     let mut file = IniFile::parse(file_name, text)?;
     let (consensus, sealers) = read_consensus(file_name, file.section(&["consensus"])?)?;
@@ -104,7 +110,7 @@ fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusCo
             .missing("node.0", "the nodeID of at least one sealer, 128 hex digits")
             .into());
     }
-    // Of rPBFT and Raft only; FISCO's tools write them into every file.
+    // These keys tune FISCO's rPBFT and Raft, but FISCO's tools write them into every file.
     section.ignore(&[
         "epoch_sealer_num",
         "epoch_block_num",
@@ -222,7 +228,7 @@ fn read_committee(file: &str, mut section: SectionReader) -> Result<Committee, G
     })
 }
 
-/// One line of JSON, as in the canonical document.
+/// Reads the genesis accounts from `[accounts] list`, which is one line of JSON in the form of the canonical document.
 fn read_accounts(file: &str, mut section: SectionReader) -> Result<Accounts, GenesisError> {
     let accepted = "a JSON list of objects with address, balance, code, nonce and storage";
     let texts: Option<Vec<AccountText>> =
@@ -268,7 +274,7 @@ fn read_predeploys(mut section: SectionReader) -> Result<BTreeSet<Predeploy>, In
     Ok(found)
 }
 
-/// Sections FISCO's tools write that say nothing a ledger depends on.
+/// Accepts and discards the sections that FISCO's tools write but that do not affect the ledger.
 fn ignore_fisco_only(file: &mut IniFile) -> Result<(), IniError> {
     // Up to 2.0.0-rc2 the engine was named here; now it is each node's own choice.
     let mut section = file.section(&["storage"])?;

@@ -1,4 +1,4 @@
-//! [`Genesis`] → `group.N.genesis`, every default written out.
+//! Writes a [`Genesis`] as the text of `group.N.genesis`.
 
 use super::{ConsensusKind, EvmHash, Genesis, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, StateKind};
 use crate::ini_file::{IniWriter, thousandths_text};
@@ -54,7 +54,7 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     for (word, predeploy) in [("multicall3", Predeploy::Multicall3), ("create2", Predeploy::Create2)] {
         ini.plain(word, genesis.predeploys.contains(&predeploy));
     }
-    // Only where it is wanted, so that the files of other groups stay as they were written.
+    // Written only if enabled, so that the existing files of other groups do not change.
     if genesis.predeploys.contains(&Predeploy::Erc1820) {
         ini.plain("erc1820", true);
     }

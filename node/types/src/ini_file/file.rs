@@ -1,10 +1,10 @@
-//! A file taken apart into sections and lines.
+//! Splits the text of an INI file into sections and entries, keeping their line numbers.
 
 use super::section::{Entry, RawSection};
 use super::{FILE_BYTES_MAX, FOUND_MAX, IniError, SectionReader, is_plain_value};
 use crate::text::with_ellipsis;
 
-/// A parsed file. Reading a section removes it, and [`IniFile::finish`] refuses the rest.
+/// A parsed INI file. Reading a section removes it, so that [`IniFile::finish`] can report any that remain as unknown.
 #[derive(Debug)]
 pub struct IniFile {
     file: String,
@@ -13,7 +13,11 @@ pub struct IniFile {
 }
 
 impl IniFile {
-    /// Takes a file apart. `file` is only its name for errors.
+    /// Parses INI text into sections and entries. `file` is the name used in error messages.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the text is too long, a line is malformed or outside a section, or a section or key is repeated.
     pub fn parse(file: &str, text: &str) -> Result<Self, IniError> {
         if text.len() > FILE_BYTES_MAX {
             return Err(IniError::TooLong {
@@ -99,7 +103,7 @@ impl IniFile {
         Ok(())
     }
 
-    /// Section, key, value and line of every entry that was not taken out, in the order of the file.
+    /// Returns the section, key, value and line number of every entry in the unread sections, in file order.
     pub fn entries(&self) -> impl Iterator<Item = (&str, &str, &str, usize)> {
         self.sections.iter().flat_map(|section| {
             let entries = section.entries.iter();
@@ -114,7 +118,12 @@ impl IniFile {
         })
     }
 
-    /// Takes a section out, under any of its names (the current one first); an absent section has no keys.
+    /// Removes a section and returns a reader for it. `names` has the current name, followed by older aliases. A
+    /// missing section reads as empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file has the section under more than one name.
     pub fn section(&mut self, names: &[&'static str]) -> Result<SectionReader, IniError> {
         self.accepted.extend_from_slice(names);
         let mut found: Option<RawSection> = None;
@@ -147,7 +156,7 @@ impl IniFile {
         })
     }
 
-    /// Refuses the sections that were not read.
+    /// Finishes reading the file, and fails with `UnknownSection` if any section was not read.
     pub fn finish(self) -> Result<(), IniError> {
         match self.sections.into_iter().next() {
             None => Ok(()),
@@ -166,7 +175,7 @@ impl IniFile {
     }
 }
 
-/// Names of sections and keys: what FISCO uses, letters, digits, `_`, `.` and `-`.
+/// Returns whether `name` is a valid section or key name: letters, digits, `_`, `.` and `-`, as in FISCO's files.
 fn is_name(name: &str) -> bool {
     !name.is_empty()
         && name

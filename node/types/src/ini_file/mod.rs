@@ -1,14 +1,14 @@
-//! FISCO's INI files, read strictly and written by type.
+//! A strict, typed reader and a writer for FISCO's INI files.
 //!
 //! ```text
 //! text ──IniFile::parse──▶ sections, keys, lines ──SectionReader (typed)──▶ finish: nothing unread
 //! values ──IniWriter (checked)──▶ text that reads back to the same values
 //! ```
 //!
-//! A line is a `[section]`, a `key=value`, a comment (`;` or `#` first) or blank. Values are data: no quoting, no escapes,
-//! no comment behind a value. Both the reader and the writer refuse ambiguous input.
+//! A line is a `[section]`, a `key=value`, a comment that starts with `;` or `#`, or blank. Values are literal: there
+//! is no quoting, no escaping and no trailing comment. Both the reader and the writer reject ambiguous input.
 //!
-//! The reader is our own because an error must name the line, and `rust-ini` keeps none.
+//! The crate `rust-ini` is not used, because errors must name the line and it keeps no line numbers.
 
 mod file;
 mod section;
@@ -20,37 +20,37 @@ pub use section::SectionReader;
 pub use syntax::thousandths_text;
 pub use writer::IniWriter;
 
-/// Bytes an INI file may have.
+/// The maximum size of an INI file in bytes.
 pub const FILE_BYTES_MAX: usize = 1024 * 1024;
-/// Characters of a wrong value or line that an error repeats.
+/// The maximum number of characters that an error message quotes from an invalid value or line.
 const FOUND_MAX: usize = 80;
 
-/// Why an INI file is not accepted. Every text names the file, the place, what was found and what is accepted.
+/// An error from reading or writing an INI file. Messages give the location, what was found and what is accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IniError {
     /// The file is longer than [`FILE_BYTES_MAX`].
     #[error("{file} has {found} bytes; at most {FILE_BYTES_MAX} are accepted")]
     TooLong {
         file: String,
-        /// Its length.
+        /// The length of the file in bytes.
         found: usize,
     },
-    /// A line that is none of the four kinds.
+    /// A line is neither a section header, a `key=value` pair, a comment nor blank.
     #[error(
         "{file} line {line}: found {found:?}; accepted are [section], key=value, and comments that begin with ; or #"
     )]
     Line {
         file: String,
-        /// The line, counted from 1.
+        /// The line number, counted from 1.
         line: usize,
-        /// The line's beginning.
+        /// The malformed line, truncated if it is long.
         found: String,
     },
-    /// A key above the first section.
+    /// A key appears before the first section header.
     #[error("{file} line {line}: the key {key:?} stands before any [section]")]
     NoSection {
         file: String,
-        /// The line, counted from 1.
+        /// The line number, counted from 1.
         line: usize,
         key: String,
     },
@@ -58,30 +58,30 @@ pub enum IniError {
     #[error("{file} line {line}: {what} is given twice, first in line {first}; remove one of them")]
     Duplicate {
         file: String,
-        /// The second line.
+        /// The line number of the repeated occurrence.
         line: usize,
-        /// The first line.
+        /// The line number of the first occurrence.
         first: usize,
-        /// `[section]` or `[section] key`.
+        /// The repeated item, written as `[section]` or `[section] key`.
         what: String,
     },
-    /// A section that was not read.
+    /// The file has a section that the program does not know.
     #[error("{file} line {line}: unknown section [{section}]; accepted are {accepted}")]
     UnknownSection {
         file: String,
         line: usize,
         section: String,
-        /// The sections that are known.
+        /// The names of the valid sections, separated by commas.
         accepted: String,
     },
-    /// A key that was not read.
+    /// A section has a key that the program does not know.
     #[error("{file} line {line}: [{section}] has the unknown key {key:?}; accepted are {accepted}")]
     UnknownKey {
         file: String,
         line: usize,
         section: String,
         key: String,
-        /// The keys that are known.
+        /// The names of the section's valid keys, separated by commas.
         accepted: String,
     },
     /// A value of a wrong type or out of its range.
@@ -91,12 +91,12 @@ pub enum IniError {
         line: usize,
         section: String,
         key: String,
-        /// The value's beginning.
+        /// The invalid value, truncated if it is long.
         found: String,
         /// A description of the valid values.
         accepted: String,
     },
-    /// A key without which the file says too little.
+    /// A required key is missing.
     #[error("{file}: [{section}] {key} is missing; accepted is {accepted}")]
     Missing {
         file: String,
@@ -105,19 +105,20 @@ pub enum IniError {
         /// A description of the valid values.
         accepted: String,
     },
-    /// A value that cannot be written so that it reads back as itself.
+    /// A value cannot be written, because it would not be read back unchanged.
     #[error(
         "[{section}] {key}: a value may not hold line breaks or other control characters, begin or end with white space, or hold ; or # at its beginning or after white space; found {found:?}"
     )]
     Unwritable {
         section: String,
         key: String,
-        /// The value's beginning.
+        /// The rejected value, truncated if it is long.
         found: String,
     },
 }
 
-/// Whether a value reads back as itself.
+/// Returns whether `value` can be written to an INI file and read back unchanged. It must have no control characters,
+/// no surrounding white space and nothing that looks like a comment.
 pub fn is_plain_value(value: &str) -> bool {
     let comment_after_space = || {
         value

@@ -1,13 +1,13 @@
-//! The keys of a section, read by type.
+//! Reads the keys of one INI section as typed values.
 
 use super::syntax::{Syntax, digits};
 use super::{FOUND_MAX, IniError};
 use crate::text::with_ellipsis;
 
-/// The largest index in a list (`node.N`), and so the longest list.
+/// The highest index `N` in a list key such as `node.N`. It also limits the length of a list.
 const INDEX_MAX: u32 = 9_999;
 
-/// A key with its value and its line.
+/// One `key=value` pair of an INI file, with its line number.
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
     pub(super) key: String,
@@ -15,6 +15,7 @@ pub(super) struct Entry {
     pub(super) line: usize,
 }
 
+/// An INI section with its unparsed entries and the line number of its header.
 #[derive(Debug, Clone)]
 pub(super) struct RawSection {
     pub(super) name: String,
@@ -22,7 +23,8 @@ pub(super) struct RawSection {
     pub(super) entries: Vec<Entry>,
 }
 
-/// The keys of one section. Reading a key removes it, and [`SectionReader::finish`] refuses the rest.
+/// A reader for one INI section. Reading a key removes it, so that [`SectionReader::finish`] can report any that remain
+/// as unknown.
 #[derive(Debug)]
 pub struct SectionReader {
     pub(super) file: String,
@@ -31,7 +33,12 @@ pub struct SectionReader {
 }
 
 impl SectionReader {
-    /// A value under any of its keys (the current one first), read by `read`; `accepted` completes "accepted is …".
+    /// Removes a key and parses its value with `read`, or returns `None` if the key is missing. `keys` has the current
+    /// name, followed by older aliases. `accepted` describes the valid values in errors.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `read` rejects the value, or if the key appears under more than one name.
     pub fn optional<T>(
         &mut self,
         keys: &[&'static str],
@@ -76,7 +83,7 @@ impl SectionReader {
         }
     }
 
-    /// The error for a key that must be there.
+    /// Creates the error for a missing required key. `accepted` describes its valid values.
     pub fn missing(&self, key: &str, accepted: &str) -> IniError {
         IniError::Missing {
             file: self.file.clone(),
@@ -86,7 +93,8 @@ impl SectionReader {
         }
     }
 
-    /// As [`Self::optional`], with a syntax.
+    /// Removes a key and parses its value with `syntax`, or returns `None` if it is missing. See [`Self::optional`] for
+    /// aliases and errors.
     pub(crate) fn value<T>(&mut self, keys: &[&'static str], syntax: Syntax<T>) -> Result<Option<T>, IniError> {
         self.optional(keys, &syntax.accepted, syntax.read)
     }
@@ -95,7 +103,11 @@ impl SectionReader {
         Ok(self.value(keys, syntax)?.unwrap_or(default))
     }
 
-    /// The values of `prefix.0`, `prefix.1`, … in the order of their numbers; gaps are allowed.
+    /// Removes the keys `prefix.0`, `prefix.1`, … and returns their values in index order. Indexes may have gaps.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `read` rejects a value. `accepted` describes the valid values in that error.
     pub fn list<T>(
         &mut self,
         prefix: &'static str,
@@ -115,13 +127,13 @@ impl SectionReader {
         Ok(found.into_iter().map(|(_, value)| value).collect())
     }
 
-    /// Accepts keys of FISCO's that change nothing here: any text.
+    /// Accepts and discards these keys, whatever their values. Used for FISCO keys that have no effect here.
     pub fn ignore(&mut self, keys: &[&'static str]) -> Result<(), IniError> {
         keys.iter()
             .try_for_each(|key| self.optional(&[key], "a text", |_| Some(())).map(drop))
     }
 
-    /// Refuses the keys that were not read.
+    /// Finishes reading the section, and fails with `UnknownKey` if any key was not read.
     pub fn finish(self) -> Result<(), IniError> {
         match self.section.entries.into_iter().next() {
             None => Ok(()),
@@ -136,7 +148,8 @@ impl SectionReader {
     }
 }
 
-/// The number behind `prefix.`, written without leading zeros so that no two keys mean the same entry.
+/// Parses the index of a list key, such as the `3` of `node.3`. Leading zeros are rejected, so that no two keys name
+/// the same entry.
 fn index(text: &str) -> Option<u32> {
     let number: u32 = digits(text)?.parse().ok()?;
     (number <= INDEX_MAX && number.to_string() == text).then_some(number)

@@ -1,4 +1,4 @@
-//! The kinds of values in INI files.
+//! Parsers and formatters for the types of values in INI files: numbers, decimals, booleans and keywords.
 
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -7,11 +7,12 @@ use std::str::FromStr;
 type Read<T> = Box<dyn Fn(&str) -> Option<T>>;
 type Write<T> = Box<dyn Fn(&T) -> Option<String>>;
 
+/// How to parse, format and describe one type of INI value.
 pub(crate) struct Syntax<T> {
-    /// Completes "accepted is …" in errors.
+    /// A description of the valid values, which follows "accepted is" in error messages.
     pub accepted: String,
     pub read: Read<T>,
-    /// None leaves the key out.
+    /// Formats a value, or returns `None` to omit the key from the file.
     pub write: Write<T>,
 }
 
@@ -43,7 +44,8 @@ pub(crate) fn number<T: FromStr + PartialOrd + Display + 'static>(range: RangeIn
     })
 }
 
-/// Words are read in any case. The first word of a value is written.
+/// Returns the syntax for a choice among keywords, which are matched case-insensitively. If several keywords have the
+/// same value, the first is written.
 pub(crate) fn choice<T: Copy + PartialEq>(words: &'static [(&'static str, T)]) -> Syntax<T> {
     Syntax {
         accepted: words.iter().map(|(word, _)| *word).collect::<Vec<_>>().join(", "),
@@ -86,7 +88,7 @@ pub(super) fn read_thousandths(text: &str) -> Option<u64> {
         .checked_add(thousandths)
 }
 
-/// Thousandths as a decimal number: 2500 is `2.5`.
+/// Formats a count of thousandths as a decimal number, for example 2500 as `2.5`.
 pub fn thousandths_text(number: u64) -> String {
     match number % 1000 {
         0 => (number / 1000).to_string(),
@@ -94,7 +96,8 @@ pub fn thousandths_text(number: u64) -> String {
     }
 }
 
-/// Refuses the `+1` that `str::parse` accepts.
+/// Returns `text` if it consists of one or more ASCII digits. This rejects input such as `+1`, which `str::parse`
+/// accepts.
 pub(super) fn digits(text: &str) -> Option<&str> {
     (!text.is_empty() && text.bytes().all(|b| b.is_ascii_digit())).then_some(text)
 }

@@ -1,4 +1,4 @@
-//! Writes what reads back to the same values.
+//! Writes INI files that the reader parses back to the same values.
 
 use super::{FOUND_MAX, IniError, is_plain_value};
 use crate::text::with_ellipsis;
@@ -11,7 +11,7 @@ pub struct IniWriter {
 }
 
 impl IniWriter {
-    /// Begins a section.
+    /// Writes a section header. Subsequent keys belong to this section.
     pub fn section(&mut self, name: &'static str) -> &mut Self {
         if !self.text.is_empty() {
             self.text.push('\n');
@@ -21,13 +21,18 @@ impl IniWriter {
         self
     }
 
-    /// Writes a value that cannot hold anything but plain characters: a number, a boolean, a word of ours.
+    /// Writes `key=value` without checking the value. Use it only for values that are known to be safe, such as
+    /// numbers, booleans and fixed keywords.
     pub fn plain(&mut self, key: &str, value: impl std::fmt::Display) -> &mut Self {
         self.text.push_str(&format!("{key}={value}\n"));
         self
     }
 
-    /// Writes a text from outside, when it reads back as itself.
+    /// Writes `key=value` for an arbitrary string.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the value would not be read back unchanged, for example because it contains a line break.
     pub fn text(&mut self, key: &str, value: &str) -> Result<&mut Self, IniError> {
         if !is_plain_value(value) {
             let section = self.section.to_owned();
@@ -41,7 +46,7 @@ impl IniWriter {
         Ok(self.plain(key, value))
     }
 
-    /// The file.
+    /// Returns the text of the finished file.
     pub fn finish(self) -> String {
         self.text
     }
