@@ -13,7 +13,8 @@ use crate::dispatch::{Subscriptions, answer};
 use crate::error::RpcError;
 use crate::session::Session;
 
-/// Stands before the library's own service, which is left with the subscriptions.
+/// A jsonrpsee middleware that routes calls and batches to this crate's dispatcher. The wrapped jsonrpsee service
+/// handles only subscriptions and notifications.
 pub(crate) struct Dispatch<S> {
     inner: Arc<S>,
 }
@@ -71,7 +72,7 @@ where
     }
 }
 
-/// The library carries the session from the HTTP request to each call in it.
+/// Returns the session of a call. jsonrpsee copies it from the HTTP request's extensions into each call.
 fn session_of(request: &Request<'_>) -> Option<Arc<Session>> {
     request.extensions().get::<Arc<Session>>().cloned()
 }

@@ -1,10 +1,10 @@
-//! The methods for administrators, as defined in [`client`](crate::client). The methods that change a node's groups are in
-//! [`fisco`](crate::fisco).
+//! The RPC methods that only administrators may call; [`client`](crate::client) defines who they are. The
+//! administrative methods that start and stop groups are in [`fisco`](crate::fisco).
 
 use crate::session::{Answer, Call};
 use crate::work::Work;
 
-/// The methods and how each is answered.
+/// The names and handlers of Althing's own administrative methods.
 pub(crate) static METHODS: &[(&str, Work)] = &[
     ("althing_status", Work::Now(status)),
     ("althing_exchangeBundles", Work::Read(exchange_bundles)),
@@ -15,7 +15,9 @@ fn status(call: &Call<'_>) -> Answer {
     call.answer(&call.session.context.node.status())
 }
 
-/// `althing_exchangeBundles`: the digests that the caller knows, and the bundles that it hands over. Both lists may be left out.
+/// Handles `althing_exchangeBundles`, with which the operator exchanges agencies' signed public facts with the node.
+/// The two optional parameters are the digests of the bundles that the caller already has, and the bundles that it
+/// supplies.
 fn exchange_bundles(call: &Call<'_>) -> Answer {
     let known = call.arguments.optional(0, "digests")?.unwrap_or_default();
     let given = call.arguments.optional(1, "bundles")?.unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Admission of a call on any transport: first `sdk_allowlist` and the permission read, then `flow_control.limit_req`.
+//! Decides whether a call may run, on any transport. It checks the group's `sdk_allowlist` and read permission first,
+//! and then the rate limit `flow_control.limit_req`.
 
 use althing_types::GroupId;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, UNAUTHORIZED};
@@ -8,10 +9,11 @@ use crate::error::RpcError;
 use crate::session::Session;
 
 impl Session {
-    /// Authorises and counts one call about a group, or about the node. A refused call costs other clients nothing. Administrators are
-    /// neither counted nor refused, so no client can lock out the operator (ADR 0073).
+    /// Authorises one call about the group `id`, or about the node if `None`, and charges it to the rate limits. A
+    /// refused call is not charged. Administrators are exempt, so that no client can lock out the operator (ADR 0073).
     ///
-    /// A group that does not run has neither lists nor a limit. The call is then one about the node, and its handler reports the group.
+    /// A group that is not running has no access lists or rate limit. The call is then treated as one about the node,
+    /// and its handler reports that the group is unavailable.
     pub(crate) fn admit(&self, id: Option<GroupId>) -> Result<(), RpcError> {
         if self.access.is_administrator() {
             return Ok(());
@@ -27,14 +29,15 @@ impl Session {
         self.context.request_rates.take(limits)
     }
 
-    /// The running groups, each with the verdict of its lists on this client.
+    /// Returns each running group with the result of checking this client against its allowlist and read permission.
     pub(crate) fn verdicts(&self) -> impl Iterator<Item = (GroupId, Result<(), GroupUnavailable>)> {
         let node = &self.context.node;
         let verdict = |id| Some((id, self.access.authorize(&*node.group(id).ok()?)));
         node.groups().into_iter().filter_map(verdict)
     }
 
-    /// Fails if groups run here and all refuse this client. It then learns nothing about the node either, such as its peers.
+    /// Checks that the client may query the node itself, for example for its peers. Fails if the node runs at least one
+    /// group and all of them refuse the client.
     pub(crate) fn authorize_node(&self) -> Result<(), RpcError> {
         let mut first = None;
         for (_, verdict) in self.verdicts() {

@@ -1,4 +1,4 @@
-//! Batches: one deadline for the whole, and one bound on the memory of its answers.
+//! Executes JSON-RPC batches. All calls of a batch share one deadline and one limit on the size of their responses.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -17,28 +17,29 @@ use crate::methods::Method;
 use crate::session::{Answer, Session};
 use crate::work::{Params, Work};
 
-/// Bytes of answers for each permit; shorter answers need none.
+/// The bytes of batch responses that one memory permit covers. A batch with less output needs no permit.
 const PERMIT_BYTES: usize = 128 << 10;
 
-/// The memory of all batches in progress: enough for three of the longest.
+/// Creates the pool of memory permits that all batches in progress share. It has room for three responses of the
+/// maximum size.
 pub(crate) fn memory_pool(limits: &Limits) -> PermitPool {
     PermitPool::new(3 * limits.response_bytes as usize / PERMIT_BYTES)
 }
 
 pub(crate) type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
 
-/// An entry after its admission.
+/// An entry of a batch, after its method has been looked up and access and rate limits have been checked.
 enum Step<'a> {
     Call(Method, Request<'a>),
     Refused(MethodResponse),
     Notification,
 }
 
-/// Returns the answers in the order of the batch, but computes them in another: [`Work::Batched`], the waits of [`Work::ReadAfter`], all other
-/// calls, and last the reads of [`Work::ReadAfter`].
+/// Executes a batch, and returns the responses in request order.
 ///
-/// So a receipt is never older than a block number of the same batch: a client that reads "no receipt" beside a block
-/// number and waits for a higher one cannot miss its block.
+/// The order of execution differs: first [`Work::Batched`] calls, then the waits of [`Work::ReadAfter`], then all other
+/// calls, and last the reads of [`Work::ReadAfter`]. A receipt lookup is therefore never older than a block number from
+/// the same batch. A client that sees no receipt and waits for a higher block number cannot miss its block.
 pub(crate) async fn answer_batch(
     session: &Arc<Session>,
     entries: Vec<Entry<'_>>,
@@ -90,7 +91,7 @@ fn step<'a>(session: &Session, entry: Entry<'a>) -> Step<'a> {
     }
 }
 
-/// Answers a batch of malformed entries and notifications, which needs no session.
+/// Responds to a batch that contains only malformed entries and notifications, and so needs no session.
 pub(crate) fn answer_without_calls(entries: Vec<Entry<'_>>) -> MethodResponse {
     let mut answers = Answers::new(usize::MAX);
     for entry in entries {
@@ -148,7 +149,7 @@ async fn run_batch_handlers(
     batched
 }
 
-/// The answers of a batch, each in its slot, bounded together.
+/// Collects the responses of a batch in request order, and limits their total size.
 struct Answers {
     slots: Vec<Option<MethodResponse>>,
     bytes: usize,
@@ -171,7 +172,7 @@ impl Answers {
         }
     }
 
-    /// The next slot, to be filled later.
+    /// Appends an empty slot for a response that is computed later, and returns its index.
     fn reserve(&mut self) -> usize {
         self.slots.push(None);
         self.slots.len() - 1
@@ -189,8 +190,9 @@ impl Answers {
         }
     }
 
-    /// Acquires permits for the answers so far; false when they are too long, or none is free. It never waits: batches that hold permits would wait
-    /// for each other.
+    /// Acquires memory permits for the responses so far, and returns whether the batch may continue. Returns false if
+    /// the size limit is exceeded or no permit is free. It never waits, because batches that hold permits could
+    /// deadlock.
     fn may_grow(&mut self, session: &Session) -> bool {
         while !self.is_refused && self.bytes <= self.limit && self.memory.len() < self.bytes / PERMIT_BYTES {
             match session.context.batches.try_acquire(&session.client_id) {

@@ -1,4 +1,5 @@
-//! Work whose cost the client chooses: it runs on a blocking thread, under a permit, and is cancelled with its request.
+//! Runs work whose cost depends on the client's request. Such work runs on a blocking thread, holds a permit that
+//! limits concurrency, and is cancelled when its request is dropped.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use crate::error::RpcError;
 use crate::limits::permits::{Permit, PermitPool};
 use crate::session::Session;
 
-/// Runs `work` once the client has a permit and its backlog allows another answer. The permit is held until the work really ends; dropping the future cancels it.
+/// Runs `work` on a blocking thread, once the client has a permit from `pool` and does not have too many unread
+/// responses. Dropping the future requests cancellation, but the permit is held until `work` returns.
 pub(crate) async fn run<T: Send + 'static>(
     session: &Arc<Session>,
     pool: &PermitPool,
@@ -32,7 +34,8 @@ pub(crate) async fn run<T: Send + 'static>(
     })
 }
 
-/// The pool's answers, in the order given. Signatures are verified under a submission permit.
+/// Submits transactions to the pool, and returns the result for each in order. Signatures are verified on a blocking
+/// thread, under a submission permit. Fails if the deadline passes.
 pub(crate) async fn submit_to_pool(
     session: &Arc<Session>,
     group: Arc<dyn GroupBackend>,
@@ -50,7 +53,7 @@ async fn acquire(session: &Session, pool: &PermitPool) -> Option<Permit> {
     loop {
         session.flow.unread.wait_for_capacity().await;
         let permit = pool.acquire(&session.client_id).await?;
-        // The requests before it may have filled the backlog while it waited.
+        // Earlier requests may have filled the backlog of unread responses during the wait.
         if session.flow.unread.has_capacity() {
             return Some(permit);
         }

@@ -40,9 +40,10 @@ pub enum ClientRefusal {
     Certificate(Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// TLS of a listener. It is asked at every handshake, so that certificates and lists change while connections live.
+/// Provides a listener's TLS settings and authenticates its clients. It is consulted at every handshake, so that
+/// certificates and blacklists can change without a restart.
 pub trait ListenerTls: Send + Sync + Debug {
-    /// The configuration for the next handshake.
+    /// Returns the TLS configuration for the next handshake.
     fn server_config(&self) -> Arc<ServerConfig>;
     /// Identifies the client from its certificates (leaf first) under the current settings, or returns the reason for refusing it.
     fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, ClientRefusal>;
@@ -53,38 +54,38 @@ pub trait ListenerTls: Send + Sync + Debug {
 pub struct Client {
     /// The role in the certificate, if any: `sdk`, `admin` or `node`.
     pub role: Option<String>,
-    /// The agency that issued it, by its name.
+    /// The name of the agency that issued the client's certificate.
     pub agency: String,
-    /// The certificate's own name.
+    /// The name of the client in its certificate.
     pub name: String,
-    /// Whether the key of this node's own agency issued it.
+    /// Whether the certificate was issued with the key of the agency that runs this node.
     pub own_agency: bool,
-    /// The certificate's key, as `sdk_allowlist` has it; none for other kinds of keys, such as RSA.
+    /// The certificate's public key in the form used by `sdk_allowlist`, or `None` for other key types such as RSA.
     pub public_key: Option<NodeId>,
 }
 
-/// The role whose certificates administer nodes.
+/// The role in a client certificate that permits administrative methods.
 const ADMIN: &str = "admin";
 
-/// A connection's privileges beyond reading and submitting.
+/// How a client has connected and authenticated, which determines what it may do.
 #[derive(Clone, Debug)]
 pub(crate) enum Access {
-    /// A plain listener on loopback.
+    /// A client of a loopback listener without TLS that has not presented the admin token.
     Loopback,
-    /// The same, with the admin token.
+    /// A client of a loopback listener without TLS that has presented the admin token.
     Token,
-    /// The same, asked by a web page.
+    /// A web page that calls a loopback listener without TLS. It is never an administrator.
     WebPage,
-    /// A plain listener that other machines may reach.
+    /// A client of a listener without TLS that other machines can reach.
     Plain,
-    /// TLS, without a certificate of the client's.
+    /// A TLS client without a certificate.
     Anonymous,
-    /// TLS, with one.
+    /// A TLS client with a verified certificate.
     Authenticated(Arc<Client>),
 }
 
 impl Access {
-    /// Of a plain listener at this address.
+    /// Returns the initial access level for clients of a listener without TLS at this address.
     pub(crate) const fn of_plain(listen: SocketAddr) -> Self {
         if listen.ip().to_canonical().is_loopback() {
             Self::Loopback
@@ -93,8 +94,9 @@ impl Access {
         }
     }
 
-    /// Of one request. Browsers name the page that asks (`Origin`), and where its name leads to this machine by a trick of its DNS, the name
-    /// (`Host`).
+    /// Returns the access level of one HTTP request on this connection. On loopback, the admin token raises it, unless
+    /// the request comes from a web page. A page is recognised by an `Origin` header, or by a non-local `Host` (DNS
+    /// rebinding).
     pub(crate) fn of(&self, headers: &HeaderMap, token: &AdminToken) -> Self {
         let is_page =
             || headers.contains_key(header::ORIGIN) || headers.get(header::HOST).is_some_and(|it| !is_local(it));
@@ -105,14 +107,15 @@ impl Access {
         }
     }
 
-    /// Whether a group with these readers answers it. Administrators can read the node's disk, and the operator needs the state to vote.
+    /// Returns whether the client may read a group whose read permission is granted to `readers`. Administrators always
+    /// may: they can read the node's disk anyway, and the operator needs the state to vote.
     fn may_read(&self, readers: &Grantees) -> bool {
         let is_named =
             || matches!(self, Self::Authenticated(client) if readers.name_client(&client.agency, &client.name));
         readers.is_open() || is_named() || self.is_administrator()
     }
 
-    /// Whether it may ask administrative methods.
+    /// Returns whether the client may call administrative methods.
     pub(crate) fn is_administrator(&self) -> bool {
         match self {
             Self::Authenticated(client) => client.own_agency && client.role.as_deref() == Some(ADMIN),
@@ -120,7 +123,8 @@ impl Access {
         }
     }
 
-    /// Applies a group's `sdk_allowlist` and its permission read. Administrators always pass: the operator is one.
+    /// Checks the client against a group's `sdk_allowlist` and read permission. Administrators, such as the operator,
+    /// always pass.
     pub(crate) fn authorize(&self, group: &dyn GroupBackend) -> Result<(), GroupUnavailable> {
         let public_key = match self {
             Self::Authenticated(client) => client.public_key.as_ref(),
@@ -135,7 +139,7 @@ impl Access {
         }
     }
 
-    /// Whether it may ask an administrative method; else what is needed.
+    /// Checks that the client may call the administrative `method`. The error explains which credential is needed.
     pub(crate) fn authorize_admin(&self, method: &str) -> Result<(), RpcError> {
         let needed = "the admin certificate of this node's own agency";
         let found = match self {
@@ -185,7 +189,7 @@ impl Access {
     }
 }
 
-/// Whether a `Host` is a name of this machine's loopback.
+/// Returns whether a `Host` header names `localhost` or a loopback address.
 fn is_local(host: &HeaderValue) -> bool {
     let authority = host.to_str().ok().and_then(|text| text.parse::<Authority>().ok());
     let host = authority.as_ref().map(|it| it.host().trim_matches(['[', ']']));
@@ -194,14 +198,15 @@ fn is_local(host: &HeaderValue) -> bool {
     })
 }
 
-/// A connection whose client showed certificates.
+/// The certificate chain of a connected client, and the handle for aborting its connection.
 #[derive(Debug)]
 struct LiveClient {
     chain: Vec<CertificateDer<'static>>,
     flow: Arc<FlowControl>,
 }
 
-/// The connected clients with certificates, by the number of the connection.
+/// The connected clients that presented certificates, by connection number. They are tracked so that revoked clients
+/// can be disconnected.
 #[derive(Debug, Default)]
 pub(crate) struct LiveClients(Mutex<HashMap<u64, LiveClient>>);
 
@@ -220,7 +225,8 @@ impl LiveClients {
         }
     }
 
-    /// Ends the connections of all clients that are refused now, and returns the reasons.
+    /// Verifies the certificates of all connected clients again. Disconnects those that are no longer accepted, and
+    /// returns the reasons.
     pub(crate) fn recheck(&self, tls: &dyn ListenerTls) -> Vec<String> {
         let live = self.0.lock();
         let refused = live.values().filter_map(|live| {

@@ -1,4 +1,5 @@
-//! One connection: its TLS handshake and its requests.
+//! Serves one HTTP or WebSocket connection: performs the optional TLS handshake, reads requests within their limits,
+//! and passes them to jsonrpsee.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -34,15 +35,17 @@ use crate::metrics::{ConnectionRefusal, Metrics};
 use crate::request::prepare;
 use crate::session::ListenerContext;
 
-/// Bytes of a request's head at most; every connection may hold an unfinished one.
+/// The maximum size of an HTTP request line and headers. Every open connection may buffer this much.
 const HEAD_BYTES: usize = 32 << 10;
-/// Bytes that are read from a WebSocket beyond what is being answered; a longer message is read whole.
+/// The bytes of unanswered requests at which reading from a WebSocket pauses. A single longer message is still read
+/// completely.
 const READ_AHEAD_BYTES: usize = 256 << 10;
 
-/// The time for which a connection may read nothing while its client's other connections wait for it.
+/// How long a connection may leave its responses unread while that blocks other connections of the same client.
 const IN_THE_WAY_FOR: Duration = Duration::from_secs(1);
 
-/// Closes a connection whose client read nothing of its answers for a whole `period`, or sooner if others of that client wait for its room.
+/// Watches a connection, and aborts it if the client reads none of its pending responses for `period`. It aborts sooner
+/// if those responses block the client's other connections.
 pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
     let step = period.min(IN_THE_WAY_FOR);
     let mut before = None;
@@ -66,11 +69,12 @@ pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration)
 pub(crate) type TransportService =
     tower::util::BoxCloneSyncService<HttpRequest<HttpBody>, HttpResponse, jsonrpsee::core::BoxError>;
 
-/// Counts a connection from its acceptance until its last part, a WebSocket session included, is gone.
+/// Holds one slot of the connection limit until the connection has fully closed, including any WebSocket session on it.
 pub(crate) struct ConnectionPermit {
     _permit: Permit,
     metrics: Metrics,
-    /// Set only for a client with a certificate.
+    /// The client's entry in the list that is rechecked after revocations. Set only if the client presented a
+    /// certificate.
     registration: OnceLock<ClientRegistration>,
 }
 
@@ -91,7 +95,7 @@ impl Drop for ConnectionPermit {
     }
 }
 
-/// One connection: serves its requests.
+/// The service that handles the HTTP requests of one connection.
 #[derive(Clone)]
 pub(crate) struct Connection {
     pub(crate) service: TransportService,
@@ -99,17 +103,18 @@ pub(crate) struct Connection {
     pub(crate) context: Arc<ListenerContext>,
     pub(crate) shutdown: CancellationToken,
     pub(crate) number: u64,
-    /// Its rights.
+    /// How the client has authenticated, which determines what it may do.
     pub(crate) access: Access,
-    /// Its requests and answers in flight.
+    /// The back-pressure state: the connection's in-flight requests and unread responses.
     pub(crate) flow: Arc<FlowControl>,
     pub(crate) permit: Arc<ConnectionPermit>,
-    /// The client by its address.
+    /// The client's identity by IP address, which is used if it presents no certificate.
     pub(crate) client_id: ClientId,
 }
 
 impl Connection {
-    /// The client whose share is charged: by its certificate where it showed one, else by its address.
+    /// Returns the identity to which per-client limits apply: the certificate if the client presented one, and
+    /// otherwise its address.
     pub(crate) fn client_id(&self) -> ClientId {
         match &self.access {
             Access::Authenticated(client) => ClientId::Certificate(client.agency.clone(), client.name.clone()),
@@ -257,7 +262,8 @@ impl Connection {
     }
 }
 
-/// Ends the connection after this response: its next bytes may be frames.
+/// Adds `Connection: close` to a response. This is needed after a failed upgrade, because the next bytes may be
+/// WebSocket frames.
 fn closing(mut response: HttpResponse) -> HttpResponse {
     response
         .headers_mut()

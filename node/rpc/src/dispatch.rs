@@ -1,4 +1,5 @@
-//! From a parsed request to its answer: table look-up, admission, where it runs, its deadline, its count.
+//! Executes one parsed JSON-RPC request: looks up the method, checks access and rate limits, runs the handler on the
+//! right kind of thread within a deadline, and records metrics.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -21,15 +22,15 @@ use crate::session::{Answer, Call, Session};
 use crate::types::check_shape;
 use crate::work::{Handler, Params, Work};
 
-/// Bytes of a response beside its result: version, id, braces.
+/// The bytes allowed for the JSON-RPC envelope around a result: the version, the id and punctuation.
 const ENVELOPE_BYTES: usize = 256;
 
-/// A transport's own service for the methods of [`Work::Transport`].
+/// The service of a transport that handles `eth_subscribe` and `eth_unsubscribe`, the methods of [`Work::Transport`].
 pub(crate) trait Subscriptions: Sync {
     fn serve<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, MethodResponse>;
 }
 
-/// Answers one request, and charges the answer to the client's backlog.
+/// Executes one request, and adds the response's size to the client's backlog of unread bytes.
 pub(crate) async fn answer(
     session: &Arc<Session>,
     request: Request<'_>,
@@ -53,7 +54,8 @@ pub(crate) fn params_of<'a>(request: &'a Request<'_>) -> Params<'a> {
     request.params.as_deref().map(RawValue::get)
 }
 
-/// The method of a request, if it exists and the client may call it now. To be asked once for each request, since it counts.
+/// Looks up a request's method and checks that the client may call it now. Call this only once per request, because it
+/// charges the rate limit.
 pub(crate) fn admit(session: &Session, request: &Request<'_>) -> Result<Method, RpcError> {
     let (name, admitted) = match method(&request.method) {
         Some(method) => (method.name, method.admit(session, params_of(request)).map(|()| method)),
@@ -63,7 +65,8 @@ pub(crate) fn admit(session: &Session, request: &Request<'_>) -> Result<Method, 
     admitted.inspect_err(|_| metrics.observe(name, RequestOutcome::Error, Duration::ZERO))
 }
 
-/// Answers an admitted request. The wait of [`Work::ReadAfter`] is left to the caller.
+/// Runs the handler of an admitted request and returns its response. For [`Work::ReadAfter`], the caller must have done
+/// the wait.
 pub(crate) async fn execute(
     session: &Arc<Session>,
     Method { name, work, .. }: Method,
@@ -107,7 +110,8 @@ pub(crate) async fn execute(
     response(request, result, limit)
 }
 
-/// The service, once every subscription whose id was sent is registered. Fails without WebSocket, or if the parameters are too deep.
+/// Returns the subscription service, after waiting for any subscription that is still being registered. Fails if the
+/// connection is not a WebSocket, the parameters exceed their limits, or the deadline passes.
 async fn ready_service<'a>(
     session: &Session,
     subscriptions: Option<&'a dyn Subscriptions>,
@@ -123,7 +127,7 @@ async fn ready_service<'a>(
     accepted.map(|_| service).map_err(|_| session.timed_out())
 }
 
-/// Runs a handler on a blocking thread, until the deadline.
+/// Runs a handler on a blocking thread under a permit from `pool`. Fails if the deadline passes first.
 async fn run(
     session: &Arc<Session>,
     pool: &PermitPool,
@@ -139,7 +143,7 @@ async fn run(
     done.unwrap_or_else(|_| Err(session.timed_out()))
 }
 
-/// Counts a request.
+/// Records the outcome and duration of a request in the metrics.
 pub(crate) fn observe(session: &Session, name: &'static str, result: &Answer, took: Duration) {
     let outcome = match result {
         Ok(_) => RequestOutcome::Ok,
@@ -149,7 +153,7 @@ pub(crate) fn observe(session: &Session, name: &'static str, result: &Answer, to
     session.context.metrics.observe(name, outcome, took);
 }
 
-/// The response to a request.
+/// Wraps a handler's result or error in a JSON-RPC response. `limit` is the maximum size of the result in bytes.
 pub(crate) fn response(request: Request<'_>, result: Answer, limit: usize) -> MethodResponse {
     match result {
         Ok(json) => MethodResponse::response(

@@ -10,22 +10,22 @@ use jsonrpsee::types::ErrorObjectOwned;
 
 use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
 
-/// An error answer.
+/// A JSON-RPC error to return to the client.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message} ({code})")]
 pub(crate) struct RpcError {
-    /// The JSON-RPC code.
+    /// The JSON-RPC error code.
     pub(crate) code: i32,
-    /// The text.
+    /// The human-readable error message.
     pub(crate) message: String,
-    /// The data; always a string, since some clients fail on an object.
+    /// The error's optional `data` member. It is always a string, because some clients fail on an object.
     pub(crate) data: Option<String>,
-    /// Selects the outcome in metrics: timeouts share their code with other errors.
+    /// Whether the request timed out. Metrics need this flag, because timeouts share their code with other errors.
     pub(crate) is_timeout: bool,
 }
 
 impl RpcError {
-    /// An error without data.
+    /// Creates an error without a `data` member.
     pub(crate) fn new(code: i32, message: impl Into<String>) -> Self {
         Self {
             code,
@@ -35,17 +35,17 @@ impl RpcError {
         }
     }
 
-    /// Wrong parameters.
+    /// Creates an error for invalid parameters.
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(INVALID_PARAMS, message)
     }
 
-    /// Beyond a limit.
+    /// Creates an error for a request that exceeds a limit.
     pub(crate) fn limit(message: impl Into<String>) -> Self {
         Self::new(LIMIT_EXCEEDED, message)
     }
 
-    /// No such method.
+    /// Creates the error for an unknown method.
     pub(crate) fn no_method(name: &str) -> Self {
         let name = shortened(name, 64);
         Self::new(
@@ -54,12 +54,12 @@ impl RpcError {
         )
     }
 
-    /// A receipt that will not come.
+    /// Creates the error for a receipt request whose transaction was dropped from the pool.
     pub(crate) fn dropped(reason: Dropped) -> Self {
         Self::new(SERVER, reason.to_string())
     }
 
-    /// No block for what the client named.
+    /// Creates the "header not found" error for a block that does not exist. `what` describes the requested block.
     pub(crate) fn no_block(what: impl std::fmt::Display) -> Self {
         Self::new(SERVER, format!("header not found: {what}"))
     }
@@ -118,7 +118,8 @@ impl From<GroupUnavailable> for RpcError {
 }
 
 impl From<CallFailure> for RpcError {
-    /// go-ethereum's form, the only one that ethers, viem, web3.js and web3.py all decode.
+    /// Converts a failed call to go-ethereum's error format, the only one that ethers, viem, web3.js and web3.py all
+    /// decode.
     fn from(failure: CallFailure) -> Self {
         match failure {
             CallFailure::Reverted { output, reason, .. } => Self {

@@ -1,4 +1,4 @@
-//! The readers of what clients ask, for the fuzzer (`fuzz/`) alone.
+//! Entry points that expose this crate's parsers of untrusted input to the fuzz targets in `fuzz/`.
 
 use althing_types::{Address, B256, Bytes};
 
@@ -6,7 +6,7 @@ use crate::backend::GethDebugTracingOptions;
 use crate::http::path::Path;
 use crate::types::{Arguments, BlockSelector, CallArguments, LogArguments, SimulationArguments, check_shape};
 
-/// The parameters of a request, as each of the types that methods take; and a path.
+/// Fuzzes the request parsers: parses `text` as a URL path, and as each type of JSON-RPC parameter.
 pub fn parameters(text: &str) {
     let _ = Path::parse(text);
     if check_shape(text, &crate::Limits::default()).is_err() {
@@ -28,7 +28,8 @@ pub fn parameters(text: &str) {
     }
 }
 
-/// WebSocket frames that arrive in small pieces. Unless a frame is too long, the bytes come out as they went in.
+/// Fuzzes the WebSocket frame scanner with `data` in small pieces. Asserts that without a size limit the bytes pass
+/// through unchanged.
 pub fn frames(data: &[u8]) {
     let pass = |limit| {
         let mut frames = crate::http::websocket::Frames::default();
@@ -45,12 +46,12 @@ pub fn frames(data: &[u8]) {
     assert!(data.starts_with(&pass(usize::MAX)));
 }
 
-/// The AMOP message of a peer.
+/// Fuzzes the decoder of AMOP messages between nodes.
 pub fn amop(data: &[u8]) {
     crate::amop::decode(data);
 }
 
-/// Frames of the channel, and their bodies.
+/// Fuzzes the decoders of channel frames and their bodies.
 pub fn channel(data: &[u8]) {
     crate::channel::decode_all(data);
 }

@@ -1,22 +1,35 @@
-//! JSON-RPC 2.0 over HTTP and WebSocket on one port: each group as an Ethereum chain, and FISCO's methods beside them.
+//! The node's JSON-RPC 2.0 server. It serves Ethereum's and FISCO's methods over HTTP and WebSocket on one port, and
+//! over FISCO's SDK protocol, the *channel*, on a second. Both ports share the same methods and limits.
 //!
 //! ```text
-//! TCP ─▶ TLS? ─▶ server: connections, paths, CORS ─▶ transport: HTTP bodies, WebSocket messages, batches
-//!                                                         │
-//!                             batch ─▶ dispatch: table, admission, deadline, where it runs
-//!                                       │                                    │
-//!                    eth, fisco, administration: handlers              subscriptions
-//!                                       └────────┬───────────────────────────┘
-//!                                   backend: NodeBackend, GroupBackend (the shell implements them)
+//! http ─▶ connection ─▶ jsonrpsee ─▶ adapter ─┐
+//!                                             ├─▶ dispatch, batch ─▶ eth, fisco, administration ─▶ backend
+//! channel ─┬──────────────────────────────────┘
+//!          └─▶ amop ◀─▶ peers
 //! ```
 //!
-//! - `/group/<id>` is that group as an Ethereum chain, `/` the node's default group. FISCO's methods, which name their
-//!   group in their parameters, are served at every path.
-//! - A second port serves FISCO's channel protocol (`channel`). It shares the methods, the limits and each client's share of them.
-//! - Administrative methods need the admin certificate of the node's own agency, or on a plain loopback port the [`AdminToken`].
-//! - Invariant: nothing a client sends panics or grows without a bound; every bound is in [`Limits`].
-//! - Invariant: a transaction, a receipt, code or events are read in `blocking` only, because a client chooses their size.
-//! - Invariant: answers are never cut. An oversized answer becomes an error that states the limit.
+//! The path `/group/<id>` serves that group as an Ethereum chain, and `/` serves the node's default group. FISCO's
+//! methods take the group as a parameter, and work at every path. Administrative methods need the admin certificate of
+//! the node's agency or, on a loopback port without TLS, the [`AdminToken`].
+//!
+//! # Modules
+//!
+//! - Transports: `http` accepts connections and buffers requests, `connection` and `request` serve one HTTP connection,
+//!   and `adapter` connects the jsonrpsee library to the dispatcher. `channel` is FISCO's protocol, and `amop` routes
+//!   its messages between applications.
+//! - Access control: `client` and `token` authenticate a client, and `admission` authorises each call.
+//! - Dispatch: `methods` is the table of methods, and `work` defines the kinds of handlers. `dispatch` and `batch` run
+//!   them, with `blocking` for expensive ones. `session` is a handler's context.
+//! - Handlers: `eth`, `fisco` and `administration`. `types` parses their parameters, and `result_buffer` and `error`
+//!   produce their responses.
+//! - `backend` has the traits through which handlers reach the node.
+//! - `limits` bounds what each client can use, and `metrics` counts requests and connections.
+//!
+//! # Invariants
+//!
+//! - No input from a client causes a panic or unbounded growth. The configurable bounds are in [`Limits`].
+//! - Transactions, receipts, code and logs are read only through `blocking`, because clients control their size.
+//! - Responses are never truncated. An oversized response becomes an error that states the limit.
 
 mod adapter;
 mod administration;

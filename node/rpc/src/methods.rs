@@ -1,4 +1,4 @@
-//! The table of all methods. Any other name fails with -32601.
+//! The table of all JSON-RPC methods, with their handlers and access rules. Any other name fails with -32601.
 
 use althing_types::rpc_code::OVERSIZED;
 
@@ -11,29 +11,30 @@ use crate::session::{Answer, Call, Session};
 use crate::work::{Params, Work};
 use crate::{administration, eth, fisco};
 
+/// One entry in the table of RPC methods.
 #[derive(Clone, Copy)]
 pub(crate) struct Method {
-    /// Its name, also the metric's label.
+    /// The method's name, which is also its label in metrics.
     pub(crate) name: &'static str,
     pub(crate) work: Work,
     scope: Scope,
 }
 
-/// The subject of a method, which decides whose lists and whose `limit_req` apply.
+/// What a method applies to, which determines whose access lists and rate limit are checked.
 #[derive(Clone, Copy)]
 enum Scope {
-    /// The node, whatever group the parameters name.
+    /// The method concerns the node, even if its parameters name a group.
     Node,
-    /// The group of the URL's path.
+    /// The method concerns the group in the URL path.
     Path,
-    /// The group in the first parameter.
+    /// The method concerns the group whose id is its first parameter.
     FirstParameter,
-    /// The node, for its administrators only.
+    /// The method administers the node, and is restricted to administrators.
     Administration,
 }
 
 impl Method {
-    /// [`Session::admit`] for one call of this method.
+    /// Checks that the client may call this method now, and charges the applicable rate limits. See [`Session::admit`].
     pub(crate) fn admit(&self, session: &Session, params: Params<'_>) -> Result<(), RpcError> {
         match self.scope {
             Scope::Node => session.admit(None),
@@ -44,7 +45,7 @@ impl Method {
     }
 }
 
-/// Requests that the listener itself generates.
+/// The internal methods that the server substitutes for a client's request, such as for an oversized one.
 static GENERATED: &[(&str, Work)] = &[(OVER_LONG, Work::Now(refuse_over_long))];
 
 fn refuse_over_long(call: &Call<'_>) -> Answer {
@@ -73,12 +74,12 @@ fn rows() -> impl Iterator<Item = (&'static str, Method)> {
     })
 }
 
-/// The names of all methods, in the order of their tables.
+/// Returns the names of all RPC methods, in the order of their definition.
 pub fn method_names() -> impl Iterator<Item = &'static str> {
     rows().map(|(name, _)| name)
 }
 
-/// The method with this name.
+/// Looks up an RPC method by name.
 pub(crate) fn method(name: &str) -> Option<Method> {
     TABLE.get(name).copied()
 }

@@ -10,7 +10,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 
-/// The method label of what this server has no name for: a closed set, whatever clients send.
+/// The metric label for all unknown methods, so that clients cannot create arbitrary label values.
 pub(crate) const OTHER: &str = "other";
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -32,11 +32,11 @@ struct RefusalLabels {
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum RequestOutcome {
-    /// With a result.
+    /// The request returned a result.
     Ok,
-    /// With an error.
+    /// The request returned an error other than a timeout.
     Error,
-    /// Not in time.
+    /// The request missed its deadline.
     Timeout,
 }
 
@@ -54,7 +54,7 @@ impl EncodeLabelValue for RequestOutcome {
 /// Why a connection was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ConnectionRefusal {
-    /// As many are open as are accepted.
+    /// The connection limit of the server or of this client has been reached.
     Full,
     /// The TLS handshake failed or took too long.
     Handshake,
@@ -77,26 +77,27 @@ pub(crate) enum ChannelFault {
     Oversized,
     Unfinished,
     Idle,
-    /// Its client read nothing, or its certificate is refused now.
+    /// The client stopped reading, or its certificate is no longer accepted.
     Aborted,
 }
 
-/// The counters of one listener.
+/// The Prometheus metrics of the RPC server.
 #[derive(Clone, Debug)]
 pub(crate) struct Metrics {
     requests: Family<RequestLabels, Counter>,
     seconds: Family<MethodLabels, Histogram, fn() -> Histogram>,
     refused: Family<RefusalLabels, Counter>,
     channel_faults: Family<[(&'static str, &'static str); 1], Counter>,
-    /// Of the open connections, the channel's.
+    /// The number of open connections on the channel port. `connections` includes them.
     pub(crate) channel_connections: Gauge<i64, AtomicI64>,
     pub(crate) channel_filters: Gauge<i64, AtomicI64>,
     pub(crate) channel_receipts: Counter,
-    /// Open connections.
+    /// The number of open connections on both ports.
     pub(crate) connections: Gauge<i64, AtomicI64>,
-    /// Pending transactions whose receipts are waited for.
+    /// The number of pending transactions for whose receipts a request is currently waiting.
     pub(crate) receipts_waiting: Gauge<i64, AtomicI64>,
-    /// Pending transactions whose receipts were not waited for, since too many were.
+    /// Counts the receipt requests that did not wait for their pending transaction, because too many others were
+    /// waiting.
     pub(crate) receipts_not_waited: Counter,
 }
 
@@ -105,7 +106,7 @@ fn histogram() -> Histogram {
 }
 
 impl Metrics {
-    /// Registers the counters under `rpc_`.
+    /// Creates the metrics and registers them with the prefix `althing_rpc`.
     pub(crate) fn register(registry: &mut Registry) -> Self {
         let registry = registry.sub_registry_with_prefix("althing_rpc");
         let metrics = Self {
@@ -178,7 +179,7 @@ impl Metrics {
         self.channel_faults.get_or_create(&[("reason", reason)]).inc();
     }
 
-    /// Counts a request.
+    /// Records the outcome and duration of a request.
     pub(crate) fn observe(&self, method: &'static str, outcome: RequestOutcome, took: Duration) {
         self.requests.get_or_create(&RequestLabels { method, outcome }).inc();
         self.seconds

@@ -16,7 +16,8 @@ use crate::http::path::Path;
 use crate::http::transport::{Transport, WebSocket};
 use crate::session::Session;
 
-/// Finds the group of the path and completes the request, or says why it cannot be served.
+/// Validates the path, origin and method of an HTTP request, and attaches a `Session` to it. Returns the response to
+/// send if the request cannot be served.
 pub(crate) fn prepare(
     connection: &Connection,
     mut request: HttpRequest<HttpBody>,
@@ -40,7 +41,7 @@ pub(crate) fn prepare(
         });
     }
     let websocket = request.headers().contains_key(header::UPGRADE);
-    // CORS covers neither WebSockets nor a page whose DNS name leads to this machine.
+    // CORS protects against neither WebSockets nor DNS rebinding, so the origin is checked here.
     if let Some(origin) = request
         .headers()
         .get(header::ORIGIN)
@@ -61,14 +62,14 @@ pub(crate) fn prepare(
         let error = RpcError::new(INVALID_REQUEST, "JSON-RPC requires POST or WebSocket");
         return Err(Box::new(refusal(StatusCode::OK, &error)));
     }
-    // FISCO's documents call with a bare `curl --data`, which names another type. A browser must name JSON, or a page
-    // could send without a preflight.
+    // FISCO's documentation uses plain `curl --data`, which sends another content type. Browsers must still send JSON's
+    // type, or a page could avoid the CORS preflight.
     if request.method() == Method::POST && !request.headers().contains_key(header::ORIGIN) {
         request
             .headers_mut()
             .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
-    // By its certificate, where it showed one.
+    // The client is identified by its certificate if it presented one.
     let client_id = connection.client_id();
     connection
         .flow

@@ -1,4 +1,5 @@
-//! The JSON of a result, written within the limit of an answer. A receipt or a block of some MiB is ten times as long in JSON.
+//! Serialises results as JSON, stopping as soon as the response size limit is exceeded. A receipt or block of a few MiB
+//! can be ten times as long in JSON.
 
 use std::io::{self, Write};
 
@@ -10,10 +11,11 @@ use serde_json::value::RawValue;
 
 use crate::error::RpcError;
 
-/// A result of more bytes is long.
+/// The size above which only one result is serialised at a time.
 const LONG_BYTES: usize = 1 << 20;
 
-/// Writes the results of one listener, the long ones one at a time: permits count requests, and not the memory of their results.
+/// Serialises RPC results, the large ones one at a time. This bounds memory, which the concurrency permits alone do
+/// not, because they count requests.
 #[derive(Debug, Default)]
 pub(crate) struct ResultBuffers(Mutex<()>);
 
@@ -25,7 +27,8 @@ struct Buffer<'a> {
 }
 
 impl ResultBuffers {
-    /// The JSON of `value`; the transport's error for an oversized answer as soon as it has more than `limit` bytes.
+    /// Serialises `value` as JSON. Fails with jsonrpsee's error for oversized responses as soon as the output exceeds
+    /// `limit` bytes.
     pub(crate) fn write(&self, value: &(impl Serialize + ?Sized), limit: usize) -> Result<Box<RawValue>, RpcError> {
         let mut buffer = Buffer {
             bytes: Vec::with_capacity(128),

@@ -1,4 +1,5 @@
-//! A handler's context: the node, the group of the path, the connection and the parameters.
+//! The context in which RPC handlers run: the server's shared state (`ListenerContext`), one client's connection
+//! (`Session`), and one request (`Call`).
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
@@ -26,76 +27,78 @@ use crate::result_buffer::ResultBuffers;
 use crate::token::AdminToken;
 use crate::types::{Arguments, check_shape};
 
-/// A result, already JSON.
+/// A handler's return value: the result as serialised JSON, or an error.
 pub(crate) type Answer = Result<Box<RawValue>, RpcError>;
 
 /// State common to all connections of a listener.
 pub(crate) struct ListenerContext {
     pub(crate) node: Arc<dyn NodeBackend>,
-    /// The bounds.
+    /// The server's limits on size, time and concurrency.
     pub(crate) limits: Limits,
-    /// Which web pages may ask.
+    /// The web origins from which browsers may call.
     pub(crate) origins: Origins,
-    /// The secret of local administrators.
+    /// The bearer token that authorises administrators on a loopback port.
     pub(crate) token: AdminToken,
     pub(crate) filters: FilterStore,
-    /// Requests for receipts that are about to exist.
+    /// The requests that are waiting for the receipts of pending transactions.
     pub(crate) receipt_waits: ReceiptWaits,
-    /// The trees behind FISCO's proofs.
+    /// The cache of Merkle trees for FISCO's transaction and receipt proofs.
     pub(crate) proof_trees: ProofTrees,
-    /// Accounts whose nonces were queried recently.
+    /// The accounts whose nonces were queried recently, by which ethers.js is recognised.
     pub(crate) nonce_queries: NonceQueries,
-    /// Permits for calls, estimates, searches and proofs.
+    /// Limits the concurrent calls, gas estimates, log searches and proofs.
     pub(crate) computations: PermitPool,
-    /// Permits for traces, which therefore never make a call wait.
+    /// Limits the concurrent traces. They have their own pool, so that they never delay an `eth_call`.
     pub(crate) traces: PermitPool,
-    /// Permits for reads of blocks, transactions, receipts and code.
+    /// Limits the concurrent reads of blocks, transactions, receipts and code.
     pub(crate) reads: PermitPool,
-    /// Permits for transactions on their way into a pool.
+    /// Limits the concurrent submissions to transaction pools.
     pub(crate) submissions: PermitPool,
-    /// Memory for the answers of batches under way.
+    /// The memory budget for the responses of batches in progress.
     pub(crate) batches: PermitPool,
-    /// Memory for long bodies of requests.
+    /// The memory budget for large request bodies.
     pub(crate) bodies: PermitPool,
-    /// Permits for subscriptions.
+    /// Limits the number of WebSocket subscriptions and channel event filters.
     pub(crate) subscriptions: PermitPool,
-    /// The remaining allowance of `flow_control.limit_req`.
+    /// The token buckets of the request rate limit, `flow_control.limit_req`.
     pub(crate) request_rates: RequestRates,
-    /// Answers that clients have not taken yet.
+    /// The size of each client's unread responses.
     pub(crate) unread: ClientBacklogs,
-    /// The buffers in which results are written.
+    /// Serialises results within the response size limit.
     pub(crate) results: ResultBuffers,
-    /// The order in which requests are decoded.
+    /// The queues in which clients take turns to have their requests decoded.
     pub(crate) decode_queues: DecodeQueues,
-    /// Numbers the clients for the pool. Peers see these numbers, so the random key hides the addresses.
+    /// Hashes client identities into the numbers that the transaction pool uses. Peers see these numbers, so the random
+    /// key hides the clients' addresses.
     pub(crate) client_hasher: RandomState,
-    /// The counters.
+    /// The server's Prometheus metrics.
     pub(crate) metrics: Metrics,
 }
 
-/// One client on one connection.
+/// The identity, access level and connection state of the client that sent a request.
 pub(crate) struct Session {
     pub(crate) context: Arc<ListenerContext>,
-    /// The number of the connection.
+    /// The number that identifies the connection within this server.
     pub(crate) connection: u64,
-    /// The client whose share is charged.
+    /// The identity to which per-client limits are charged.
     pub(crate) client_id: ClientId,
     pub(crate) access: Access,
-    /// The connection's backlog, and the means to end it.
+    /// The connection's back-pressure state, through which it can also be closed.
     pub(crate) flow: Arc<FlowControl>,
-    /// None on the channel.
+    /// The details of an HTTP or WebSocket request, or `None` on a channel connection.
     pub(crate) transport: Option<Transport>,
 }
 
 impl Session {
-    /// The group that Ethereum's methods mean. Looked up each time: groups start and stop.
+    /// Returns the group for Ethereum's methods: the one in the URL path, or the default group. It is looked up on each
+    /// call, because groups start and stop.
     pub(crate) fn group(&self) -> Result<Arc<dyn GroupBackend>, RpcError> {
         self.group_of(self.group_id()?)
             .map_err(|why| self.explain(why, RpcError::from))
     }
 
-    /// A group that this client may ask. A node outside a group has old blocks only, which administrators may still read: an operator learns
-    /// from them that its node has left.
+    /// Returns the group `id` if it is running and this client may read it. If the node is not a member, only
+    /// administrators may read its outdated ledger, from which the operator learns that the node has left.
     pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         let group = self.context.node.group(id)?;
         self.access.authorize(&*group)?;
@@ -106,12 +109,14 @@ impl Session {
         }
     }
 
-    /// Like [`Self::group_of`], for questions about the progress of a sync. A new member answers them although its ledger does not list it yet.
+    /// Returns a group like [`Self::group_of`], but also while the node is still syncing and its ledger does not list
+    /// it as a member yet. Used by the methods that report sync progress.
     pub(crate) fn group_even_if_joining(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         self.group_of(id).or_else(|why| self.joining(why).ok_or(why))
     }
 
-    /// Converts a refusal of [`Self::group_of`] to an error. A node that is still joining adds which nodes to ask.
+    /// Converts a failure of [`Self::group_of`] to an RPC error with `convert`. If the node is still joining, the
+    /// message also names other nodes to ask.
     pub(crate) fn explain(&self, why: GroupUnavailable, convert: fn(GroupUnavailable) -> RpcError) -> RpcError {
         let mut error = convert(why);
         if let Some(Err(syncing)) = self.joining(why).map(|group| group.require_caught_up()) {
@@ -132,29 +137,29 @@ impl Session {
             .filter(|group| group.sync_status().syncing)
     }
 
-    /// The id of the group that Ethereum's methods mean.
+    /// Returns the id of the group in the URL path, or else of the default group. Fails if there is neither.
     pub(crate) fn group_id(&self) -> Result<GroupId, RpcError> {
         let path = self.transport.as_ref().and_then(|transport| transport.path);
         path.or_else(|| self.context.node.default_group())
             .ok_or_else(|| RpcError::new(NOT_FOUND, "this node has no default group; ask at /group/<id>"))
     }
 
-    /// Whether the client may be ethers, by its headers.
+    /// Returns whether the headers suggest that the client is ethers.js, which caches responses.
     pub(crate) fn may_cache(&self) -> bool {
         self.transport.as_ref().is_some_and(|transport| transport.may_cache)
     }
 
-    /// None where the client cannot subscribe.
+    /// Returns the connection's subscription state, or `None` if it is not a WebSocket.
     pub(crate) fn websocket(&self) -> Option<&WebSocket> {
         self.transport.as_ref()?.websocket.as_ref()
     }
 
-    /// The number of the client, which stays the same while the listener lives.
+    /// Returns an anonymous number for the client, which is stable for as long as the server runs.
     pub(crate) fn client_number(&self) -> u64 {
         self.context.client_hasher.hash_one(&self.client_id)
     }
 
-    /// The error of a request that missed its deadline.
+    /// Creates the error for a request that missed its deadline.
     pub(crate) fn timed_out(&self) -> RpcError {
         let seconds = self.limits().request_timeout.as_secs_f64();
         RpcError {
@@ -168,18 +173,19 @@ impl Session {
     }
 }
 
-/// One request.
+/// One JSON-RPC request as a handler receives it.
 pub(crate) struct Call<'a> {
-    /// Its connection.
+    /// The session of the client that sent the request.
     pub(crate) session: &'a Session,
-    /// Its parameters.
+    /// The request's positional parameters.
     pub(crate) arguments: Arguments<'a>,
-    /// Set when the answer is no longer needed.
+    /// The flag that is set when the request times out or is dropped.
     pub(crate) cancel: Cancel,
 }
 
 impl<'a> Call<'a> {
-    /// Splits the parameters and holds them to the limits of their shape.
+    /// Creates a call from the raw JSON parameters. Fails if they are not an array, nest too deeply or have too many
+    /// values.
     pub(crate) fn new(session: &'a Session, raw: Option<&'a str>, cancel: Cancel) -> Result<Self, RpcError> {
         check_shape(raw.unwrap_or_default(), session.limits())?;
         Ok(Self {
@@ -189,24 +195,24 @@ impl<'a> Call<'a> {
         })
     }
 
-    /// [`Session::group`].
+    /// Returns the group in the URL path, or the default group. See [`Session::group`].
     pub(crate) fn group(&self) -> Result<Arc<dyn GroupBackend>, RpcError> {
         self.session.group()
     }
 
-    /// [`Session::limits`].
+    /// Returns the server's limits.
     pub(crate) fn limits(&self) -> &Limits {
         self.session.limits()
     }
 
-    /// The JSON of a result.
+    /// Serialises `value` as the result of this call. Fails if it exceeds the response size limit.
     pub(crate) fn answer(&self, value: &(impl Serialize + ?Sized)) -> Answer {
         let limit = self.limits().response_bytes as usize;
         self.session.context.results.write(value, limit)
     }
 }
 
-/// The JSON of a value.
+/// Serialises `value` as JSON, without checking the response size limit.
 pub(crate) fn json(value: &(impl Serialize + ?Sized)) -> Answer {
     serde_json::value::to_raw_value(value).map_err(|e| RpcError::new(INTERNAL, format!("serialise the result: {e}")))
 }

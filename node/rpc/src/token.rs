@@ -1,25 +1,27 @@
-//! The secret by which a program proves that it may read the node's data folder (bearer token, RFC 6750).
+//! The bearer token (RFC 6750) for local administrators. The node writes it to its data folder, so presenting it proves
+//! access to that folder.
 
 use alloy_primitives::hex;
 use http::{HeaderMap, header};
 use subtle::ConstantTimeEq;
 
-/// 256 random bits as hex. A request to a plain listener on loopback shows it as `Authorization: Bearer TOKEN` to administer the node.
+/// A secret of 256 random bits, in hex. On a loopback listener without TLS, a request with `Authorization: Bearer
+/// TOKEN` may administer the node.
 #[derive(Clone)]
 pub struct AdminToken(String);
 
 impl AdminToken {
-    /// Generates a token.
+    /// Generates a new random token.
     pub fn generate() -> Self {
         Self(hex::encode(rand::random::<[u8; 32]>()))
     }
 
-    /// Returns the secret.
+    /// Returns the secret token as a hex string.
     pub fn expose(&self) -> &str {
         &self.0
     }
 
-    /// Whether these headers show the token; compared in constant time.
+    /// Returns whether the `Authorization` header carries this token. The comparison takes constant time.
     pub(crate) fn is_presented_in(&self, headers: &HeaderMap) -> bool {
         let shown = headers.get(header::AUTHORIZATION);
         let shown = shown.and_then(|value| value.to_str().ok()?.split_once(' '));

@@ -1,4 +1,5 @@
-//! The kinds of handlers. A method's row names one, which decides where the handler runs and its order within a batch.
+//! The kinds of RPC handlers. A method's kind determines on which thread it runs, which concurrency limit applies, and
+//! its order within a batch.
 
 use std::sync::Arc;
 
@@ -12,32 +13,36 @@ pub(crate) type Params<'a> = Option<&'a str>;
 
 pub(crate) type Handler = fn(&Call<'_>) -> Answer;
 
-/// Must return by the deadline, its last argument.
+/// An asynchronous RPC handler. It must return by the deadline, which is its last argument.
 type AsyncHandler = for<'a> fn(&'a Arc<Session>, Params<'a>, Instant) -> BoxFuture<'a, Answer>;
 
-/// As [`AsyncHandler`], for all calls of its method in a batch. A single request is a batch of one.
+/// A function that waits, until the deadline at most, on behalf of all calls of one method in a batch. A single request
+/// is a batch of one.
 type BatchWait = for<'a> fn(&'a Arc<Session>, &'a [Params<'a>], Instant) -> BoxFuture<'a, ()>;
 
-/// As [`BatchWait`], with answers. It is also given the names of all methods in the batch.
+/// A handler that answers all calls of one method in a batch at once. It also receives the names of all methods in the
+/// batch, and the deadline.
 type BatchHandler = for<'a> fn(&'a Arc<Session>, &'a [Params<'a>], &[&str], Instant) -> BoxFuture<'a, Vec<Answer>>;
 
-/// How a method is answered.
+/// An RPC method's handler, together with how it is scheduled.
 #[derive(Clone, Copy)]
 pub(crate) enum Work {
-    /// At once, on the runtime's thread: it costs microseconds, whatever the ledger holds.
+    /// Runs directly on the async runtime. The handler must take only microseconds, whatever the ledger holds.
     Now(Handler),
-    /// On a blocking thread, among the reads.
+    /// Runs on a blocking thread, under the concurrency limit for reads.
     Read(Handler),
-    /// On a blocking thread, among the computations.
+    /// Runs on a blocking thread, under the concurrency limit for calls, searches and proofs.
     Compute(Handler),
-    /// On a blocking thread, among the traces.
+    /// Runs on a blocking thread, under the concurrency limit for traces.
     Trace(Handler),
-    /// On the runtime, by a handler that waits.
+    /// Runs as a future on the async runtime.
     Async(AsyncHandler),
-    /// Before everything else in a batch. The handler returns one answer for each call, in order.
+    /// Handles all calls of the method in a batch at once, before any other call. The handler returns one result per
+    /// call, in order.
     Batched(BatchHandler),
-    /// As `Read`, after a wait that the calls of a batch share, and after everything else in that batch.
+    /// First waits once for all calls of the method in a batch. Each call then runs like `Read`, after all other calls
+    /// of the batch.
     ReadAfter(BatchWait, Handler),
-    /// By the transport: subscriptions.
+    /// Handled by jsonrpsee's WebSocket service. Used for subscribing and unsubscribing.
     Transport,
 }

@@ -1,7 +1,9 @@
-//! Keeps a subscriber from passing its challenge on to a holder of the key (ADR 0070).
+//! Prevents relay attacks on the authentication of private topics (ADR 0070).
 //!
-//! A challenge must be announced by its hash for longer than its answer may take. An application that learns the text by being challenged
-//! can announce it only then, and gets a holder's signature too late. Each of the two nodes needs only its own clock.
+//! A subscriber proves that it holds a key by signing a publisher's *challenge*. An impostor could forward the
+//! challenge to a real key holder. To stop this, each challenge must be announced by its hash, the *commitment*, for
+//! longer than its answer may take. An impostor can announce the text only after receiving it, and so gets the holder's
+//! signature too late. Each of the two nodes needs only its own clock.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,26 +14,30 @@ use althing_types::NodeId;
 use super::quota::{Held, Quotas, Sender};
 use super::topic::Body;
 
-/// The time for the answer to a challenge, and so the least age of its commitment.
+/// The time that a subscriber has to answer an authentication challenge. The challenge's hash must have been announced
+/// at least this long before its delivery.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-/// The sender's node keeps a challenge so long. The half second is for a commitment that travels more slowly than its challenge. With the
-/// answer, this must fit into the 5 s that SDKs wait.
+/// How long the sender's node delays a challenge after announcing its hash. It exceeds `ANSWER_WITHIN` by half a
+/// second, in case the hash travels more slowly than the challenge. Both together must fit into the SDKs' timeout of 5
+/// s.
 pub(super) const REVEAL_AFTER: Duration = Duration::from_millis(2_500);
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
 pub(super) type Commitment = [u8; 32];
 
-/// Covers the topic, which names the subscriber. A commitment that is passed on is thus useless for any other.
+/// Returns the hash by which a challenge is announced. It covers the topic, which names the subscriber, so it cannot be
+/// reused for another subscriber.
 pub(super) fn commitment(challenge: &Body) -> Commitment {
     keccak256(challenge.bytes()).0
 }
 
-/// The commitments of peers, with the time of their arrival. Each counts as a waiting request.
+/// The challenge hashes that peers have announced, with their arrival times. Each counts as a pending request in the
+/// peer's quota.
 #[derive(Debug, Default)]
 pub(super) struct Commitments(BTreeMap<(NodeId, Commitment), (Sender, Duration)>);
 
 impl Commitments {
-    /// False if the peer is over its quota.
+    /// Records a challenge hash that a peer has announced. Returns false if the peer is over its quota.
     pub(super) fn add(
         &mut self,
         key: (NodeId, Commitment),
@@ -45,7 +51,8 @@ impl Commitments {
         self.0.contains_key(&key)
     }
 
-    /// Whether this peer announced the challenge early enough.
+    /// Returns whether `peer` announced the hash of this challenge at least `ANSWER_WITHIN` ago, so that it may be
+    /// delivered.
     pub(super) fn permit(&self, peer: NodeId, challenge: &Body, now: Duration) -> bool {
         let found = self.0.get(&(peer, commitment(challenge)));
         found.is_some_and(|(_, at)| now >= *at + ANSWER_WITHIN)

@@ -1,4 +1,7 @@
-//! The subscribers of this node and of its peers, and the exchange that keeps the copies equal (spec/amop.md 2).
+//! Tracks which topics have subscribers on this node and on its peers (spec/amop.md 2).
+//!
+//! Each node sends its whole, versioned topic list to its peers when it changes. Peers periodically report the version
+//! that they have, so that a lost list is sent again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,19 +14,22 @@ use super::quota::{Agency, Held, Quotas, Sender};
 use super::topic::{Kind, Subscriber};
 use super::wire::PeerMessage;
 
-/// How often a peer is told which version of its topics this node has. That repairs every loss.
+/// How often this node reports to each peer which version of that peer's topic list it has. The peer resends an
+/// outdated list.
 const CONFIRM_EVERY: Duration = Duration::from_secs(3);
-/// The pause after a list, for each of its bytes: an application that keeps changing its topics causes 250 kB/s for each peer.
+/// The delay before the next topic list is sent to a peer, per byte of the last one. It limits this traffic to 250 kB/s
+/// per peer, however often topics change.
 const PAUSE_PER_BYTE: Duration = Duration::from_micros(4);
-/// Names that `getPeers` gives for one node.
+/// The maximum number of topic names that `getPeers` returns for one node.
 const LISTED_MAX: usize = 1_024;
-/// Their bytes as JSON, in which a control character takes six.
+/// The maximum size of the topic names that `getPeers` returns for one node. It is measured as JSON, where a control
+/// character takes six bytes.
 const LISTED_BYTES_MAX: usize = 64 << 10;
 
-/// The numbers of one node's subscribers, by topic.
+/// One node's topic list, with the ids of the subscriptions to each topic.
 #[derive(Debug, Default)]
 struct Topics {
-    /// 0 for a node that never had any.
+    /// The version of the topic list, or 0 if the node has never announced one.
     version: u64,
     numbers: BTreeMap<String, BTreeSet<u64>>,
     listed: Arc<[String]>,
@@ -40,11 +46,12 @@ impl Topics {
     }
 }
 
-/// A subscription at this node.
+/// One local connection's subscription to one topic.
 #[derive(Debug)]
 pub(super) struct Subscription {
     pub(super) connection: Connection,
-    /// For a private topic, the topic on which the application takes challenges. SDKs replace it at every change of their list.
+    /// For a private topic, the auxiliary topic on which the application receives authentication challenges. SDKs
+    /// choose a new one whenever their topic list changes.
     pub(super) challenges: Option<String>,
 }
 
@@ -52,19 +59,20 @@ pub(super) struct Subscription {
 struct Peer {
     agency: Agency,
     topics: Topics,
-    /// The entries that its quota is charged for.
+    /// The number of topic list entries that are charged to this peer's quota.
     entries: usize,
-    /// Whether it lacks this node's present list.
+    /// Whether this node's current topic list still has to be sent to the peer.
     stale: bool,
     announce_at: Duration,
     confirm_at: Duration,
 }
 
+/// The subscriptions of this node's applications, and the topic lists of its peers.
 #[derive(Debug)]
 pub(super) struct Directory {
     own: NodeId,
     topics: Topics,
-    /// Whether `topics` differs from its version.
+    /// Whether `topics` has changed since its version number was last assigned.
     changed: bool,
     last_number: u64,
     subscriptions: BTreeMap<u64, Subscription>,
@@ -73,7 +81,8 @@ pub(super) struct Directory {
 }
 
 impl Directory {
-    /// Numbers and versions count up from `start`, which is random, so that a restarted node repeats none.
+    /// Creates an empty directory. Subscription ids and list versions count up from a value derived from `start`, which
+    /// should be random so that a restarted node does not reuse them.
     pub(super) fn new(own: NodeId, start: u64) -> Self {
         Self {
             own,
@@ -91,7 +100,8 @@ impl Directory {
         self.last_number
     }
 
-    /// Replaces a connection's subscriptions, given with their topics for challenges. One that stays keeps its number.
+    /// Replaces a connection's subscriptions. `wanted` maps each topic to its challenge topic, if it is private. A
+    /// subscription that remains keeps its id.
     pub(super) fn subscribe(&mut self, connection: Connection, wanted: BTreeMap<&str, Option<&str>>) {
         let mut old = self.by_connection.remove(&connection).unwrap_or_default();
         let mut new = BTreeMap::new();
@@ -130,7 +140,7 @@ impl Directory {
         }
     }
 
-    /// A subscription at this node.
+    /// Returns the local subscription with this id, if it exists.
     pub(super) fn subscription(&self, number: u64) -> Option<&Subscription> {
         self.subscriptions.get(&number)
     }
@@ -151,7 +161,7 @@ impl Directory {
         self.peers.get(node).map(|peer| &peer.topics)
     }
 
-    /// The first names of a node's topics.
+    /// Returns the topic names of this node or a peer for `getPeers`, sorted and truncated to the size limits.
     pub(super) fn listed(&self, node: &NodeId) -> Arc<[String]> {
         self.topics_of(node)
             .map(|topics| Arc::clone(&topics.listed))
@@ -165,7 +175,7 @@ impl Directory {
         numbers.is_some_and(|numbers| numbers.contains(&subscriber.number))
     }
 
-    /// The nodes with subscribers of a topic, this one first.
+    /// Returns the nodes that have subscribers to `topic`, each with its subscription ids. The local node comes first.
     pub(super) fn nodes_with(&self, topic: &str) -> impl Iterator<Item = (NodeId, &BTreeSet<u64>)> {
         let peers = self.peers.iter().map(|(node, peer)| (*node, &peer.topics));
         let all = std::iter::once((self.own, &self.topics)).chain(peers);
@@ -176,7 +186,8 @@ impl Directory {
         self.peers.keys().copied().collect()
     }
 
-    /// `None` for a node that is not up.
+    /// Returns the identity under which a peer's messages are charged to quotas, or `None` if the peer is not
+    /// connected.
     pub(super) fn sender(&self, node: NodeId) -> Option<Sender> {
         self.peers.get(&node).map(|peer| Sender::Peer(node, peer.agency))
     }
@@ -204,7 +215,8 @@ impl Directory {
         }
     }
 
-    /// Takes a peer's list. False if its agency has too many topics: then the peer has none, and will send the list again.
+    /// Replaces the stored topic list of a peer. Returns false if the peer is unknown or the list exceeds a quota. In
+    /// the latter case the peer is left without topics, and will resend the list.
     pub(super) fn learn(&mut self, node: NodeId, version: u64, list: Vec<(String, u64)>, quotas: &mut Quotas) -> bool {
         let Some(peer) = self.peers.get_mut(&node) else {
             return false;
@@ -223,7 +235,8 @@ impl Directory {
         true
     }
 
-    /// Sends what is due to each peer.
+    /// Sends this node's topic list to the peers that lack it, and periodically reports to each peer which version of
+    /// its list this node has.
     pub(super) fn exchange(&mut self, now: Duration, out: &mut impl Outlet) {
         if std::mem::take(&mut self.changed) {
             self.topics.version = self.next_number();

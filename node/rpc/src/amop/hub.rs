@@ -1,4 +1,4 @@
-//! The edge of the router: a lock, the clock, the ways to applications and peers, and the metrics.
+//! Wraps the pure AMOP router with a lock, a clock, metrics, and callbacks that send to applications and peers.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,14 +16,14 @@ use prometheus_client::registry::Registry;
 use super::message::{Connection, Event, FromApplication, Outlet, Sent, ToApplication};
 use super::router::Router;
 
-/// How often [`Amop::tick`] is due.
+/// The interval at which [`Amop::tick`] must be called.
 pub const TICK: Duration = Duration::from_millis(100);
 
 type ToPeers = Box<dyn Fn(&NodeId, Bytes) -> Sent + Send>;
 type ToConnection = Box<dyn Fn(ToApplication) -> bool + Send>;
 
-/// A node's exchange of messages between applications. The functions that it is given run under its lock: they must neither wait nor
-/// call it.
+/// A node's broker for AMOP, FISCO's topic-based messaging between applications. Callbacks given to it run under its
+/// lock, so they must not block or call back into it.
 pub struct Amop {
     state: Mutex<(Router, Outputs)>,
     started: Instant,
@@ -78,7 +78,8 @@ impl Outlet for Outputs {
 }
 
 impl Amop {
-    /// `send` queues a message to a peer.
+    /// Creates the broker for the node `own` and registers its metrics. `send` must queue a message to a peer without
+    /// blocking.
     pub fn new(own: NodeId, send: impl Fn(&NodeId, Bytes) -> Sent + Send + 'static, registry: &mut Registry) -> Self {
         let outputs = Outputs {
             peers: Box::new(send),
@@ -116,26 +117,28 @@ impl Amop {
         work(router, self.started.elapsed(), outputs)
     }
 
-    /// `agency` is the fingerprint of its agency's key; peers with the same one share a quota.
+    /// Registers a connected peer. `agency` is the fingerprint of its agency's key; peers of one agency share a quota.
     pub fn peer_up(&self, peer: NodeId, agency: Option<[u8; 32]>) {
         self.with(|router, _, _| router.directory.peer_up(peer, agency));
     }
 
+    /// Removes a disconnected peer and its topics. Requests that were waiting for it move on to the next subscriber.
     pub fn peer_down(&self, peer: NodeId) {
         self.with(|router, now, out| router.on_peer_down(peer, now, out));
     }
 
-    /// The peers that are up.
+    /// Returns the peers that are registered as connected.
     pub fn peers(&self) -> Vec<NodeId> {
         self.with(|router, _, _| router.directory.peers())
     }
 
-    /// Takes the undecoded message of a peer.
+    /// Decodes and routes an AMOP message from a peer.
     pub fn receive(&self, peer: NodeId, payload: Bytes) {
         self.with(|router, now, out| router.on_peer(peer, payload, now, out));
     }
 
-    /// Ends overdue attempts, announces topics, and asks publishers for checks.
+    /// Does the periodic work: times out unanswered requests, announces topics to peers, and asks publishers to
+    /// authenticate the subscribers of private topics.
     pub fn tick(&self) {
         self.with(|router, now, out| {
             router.on_tick(now, out);
@@ -144,12 +147,13 @@ impl Amop {
         });
     }
 
-    /// The first topics of this node or of a peer, sorted: up to 1,024, and 64 KiB as JSON.
+    /// Returns the sorted topics of this node or of a peer, truncated to 1,024 names and 64 KiB of JSON.
     pub fn topics_of(&self, node: &NodeId) -> Arc<[String]> {
         self.with(|router, _, _| router.directory.listed(node))
     }
 
-    /// Adds a connection of `client`. `push` queues a message to it, or returns false.
+    /// Registers an application's connection. Connections with the same `client` number share a quota. `push` must
+    /// queue a message for the connection, or return false if there is no room.
     pub(crate) fn connect(
         self: &Arc<Self>,
         client: u64,
@@ -164,7 +168,8 @@ impl Amop {
     }
 }
 
-/// A connection's place in the exchange. Its subscriptions, verdicts and requests end when this is dropped.
+/// One connection's handle to the AMOP broker. Dropping it removes the connection's subscriptions, its pending requests
+/// and the subscribers that it has authenticated.
 #[derive(Debug)]
 pub(crate) struct Application {
     amop: Arc<Amop>,

@@ -1,42 +1,43 @@
-//! The router's inputs from applications, and its outputs.
+//! The messages between the AMOP router and local applications, and the trait through which the router sends.
 
 use althing_types::NodeId;
 use bytes::Bytes;
 
 use super::topic::Body;
 
-/// The id that an application gives a frame, and that its answer repeats.
+/// The 32-byte request id that an application puts in a frame. The response carries the same id.
 pub(crate) type Seq = [u8; 32];
 
-/// FISCO's results.
+/// FISCO's result codes for AMOP messages.
 pub(crate) mod code {
     pub(crate) const OK: i32 = 0;
-    /// No node has a subscriber, or the last one did not answer.
+    /// No node has a subscriber to the topic, or the last node that was tried did not answer.
     pub(crate) const NO_NODE: i32 = 100;
-    /// Over a limit of the sender or of the line.
+    /// The message exceeds the sender's quota, or the link to the peer has no capacity.
     pub(crate) const REFUSED: i32 = 103;
-    /// The subscribers did not answer.
+    /// No subscribed application answered.
     pub(crate) const NO_APPLICATION: i32 = 104;
 }
 
-/// A connection of the channel port.
+/// Identifies an application's connection to the channel port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Connection {
     pub(super) number: u64,
-    /// The same for all connections with one certificate.
+    /// Identifies the client. All connections with the same certificate have the same number.
     pub(super) client: u64,
 }
 
+/// An AMOP message from a local application to the router.
 #[derive(Debug)]
 pub(crate) enum FromApplication {
     /// Replaces the connection's topics.
     Topics(Vec<String>),
-    /// For one subscriber. The body is not checked yet.
+    /// A request that one subscriber of its topic should answer. The body has not been validated yet.
     Request {
         seq: Seq,
         body: Bytes,
     },
-    /// For all subscribers.
+    /// A message for all subscribers of its topic.
     Multicast {
         seq: Seq,
         body: Bytes,
@@ -46,7 +47,7 @@ pub(crate) enum FromApplication {
         result: i32,
         body: Bytes,
     },
-    /// Whether a subscriber signed its challenge with an accepted key.
+    /// A publisher's report on whether the subscriber of a private topic signed its challenge with an accepted key.
     Verdict {
         topic: String,
         subscriber: String,
@@ -54,6 +55,7 @@ pub(crate) enum FromApplication {
     },
 }
 
+/// An AMOP message from the router to a local application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ToApplication {
     Request {
@@ -69,7 +71,7 @@ pub(crate) enum ToApplication {
         result: i32,
         body: Bytes,
     },
-    /// Asks a publisher to challenge a subscriber.
+    /// Asks the publisher of a private topic to authenticate a subscriber by sending it a challenge.
     Check {
         seq: Seq,
         topic: String,
@@ -79,7 +81,8 @@ pub(crate) enum ToApplication {
 }
 
 impl ToApplication {
-    /// The answer to a multicast that is on its way. SDKs read a topic from every answer with the result 0.
+    /// Creates the response that confirms a multicast to its sender. It repeats the topic, because SDKs read one from
+    /// every successful response.
     pub(super) fn acknowledgement(seq: Seq, body: &Body) -> Self {
         let body = Body::new(body.topic(), &[]).bytes().clone();
         Self::Answer {
@@ -98,17 +101,17 @@ impl ToApplication {
     }
 }
 
-/// The fate of a message for a peer.
+/// The result of queueing an AMOP message for a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sent {
     Queued,
-    /// Its queue is full, or the node's bandwidth is used up.
+    /// The peer's queue is full, or the node has reached its bandwidth limit.
     Refused,
-    /// It is not connected.
+    /// The peer is not connected.
     Gone,
 }
 
-/// The outcomes that are counted.
+/// A routing outcome, which is counted in the metric `althing_amop_events`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
     Answered,
@@ -123,9 +126,9 @@ pub(super) enum Event {
     KeyRejected,
 }
 
-/// The router's way out. No method may wait.
+/// The interface through which the router sends messages and updates metrics. Its methods must not block.
 pub(super) trait Outlet {
-    /// False if the connection has no room.
+    /// Queues a message for a local application. Returns false if its connection has no room.
     fn push(&mut self, connection: Connection, message: ToApplication) -> bool;
     fn send(&mut self, peer: &NodeId, payload: Bytes) -> Sent;
     fn count(&mut self, event: Event);

@@ -1,4 +1,7 @@
-//! AMOP, FISCO's messages between applications (spec/amop.md).
+//! AMOP, FISCO's topic-based messaging between applications, which nodes route but never store (spec/amop.md).
+//!
+//! Applications subscribe to topics over the channel protocol. A *request* goes to one subscriber, which answers it,
+//! and a *multicast* goes to all. On a *private* topic, the publisher first authenticates each subscriber.
 //!
 //! ```text
 //! channel ──▶ Application ──▶ Amop (lock, clock, metrics) ◀── peers' messages, ticks
@@ -9,7 +12,7 @@
 //!                     applications and peers
 //! ```
 //!
-//! Only `hub` has a lock or a clock. Nothing waits: a message that finds no room is refused.
+//! Only `hub` has a lock or a clock. Nothing blocks: a message that does not fit into its queue is refused.
 
 mod commitments;
 mod directory;
@@ -30,7 +33,7 @@ pub use message::Sent;
 pub(crate) use message::{FromApplication, Seq, ToApplication, code};
 pub(crate) use topic::{BLOCKS, TOPIC_BYTES_MAX, split_topic, with_topic};
 
-/// Decodes the message of a peer, which must encode to the same bytes.
+/// Fuzzing entry point: decodes a peer's AMOP message, and asserts that it encodes to the same bytes again.
 #[cfg(feature = "fuzzing")]
 pub(crate) fn decode(data: &[u8]) {
     use wire::PeerMessage::{self, Request};

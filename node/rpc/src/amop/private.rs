@@ -1,7 +1,10 @@
-//! Private topics: the subscribers that each publisher has accepted (spec/amop.md 3).
+//! Tracks which subscribers each publisher of a private topic has authenticated (spec/amop.md 3).
 //!
-//! A verdict joins one connection of a publisher to one subscription, and ends with either (ADR 0070). Rejected subscribers take no
-//! memory: each node's are visited in rounds, by ascending number, so a new one is next.
+//! The node asks the publisher to challenge each subscriber, and the publisher reports the result, its *verdict*. A
+//! verdict applies to one publisher connection and one subscription, and is discarded when either ends (ADR 0070).
+//!
+//! Rejected subscribers are not remembered. Instead, each node's subscriptions are checked in repeated rounds by
+//! ascending id. A new subscription has the highest id, so the current round still reaches it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -14,24 +17,28 @@ use super::message::Connection;
 use super::topic::Subscriber;
 use super::wire::ACCEPTED_MAX;
 
-/// SDKs give up a challenge after 5 s, and then report nothing.
+/// How long the node waits for a publisher to report the result of a challenge. SDKs give up after 5 s and then report
+/// nothing.
 const VERDICT_WITHIN: Duration = Duration::from_secs(6);
-/// The least time between two challenges of a subscriber that is not accepted.
+/// The minimum duration of one pass over a node's subscribers, which limits how often a rejected subscriber is
+/// challenged again.
 const ROUND: Duration = Duration::from_secs(10);
-/// A publisher can change its keys without telling the node, so verdicts are renewed and run out.
+/// The time after which an accepted subscriber is challenged again, because a publisher can change its accepted keys
+/// without notifying the node.
 const RENEW_AFTER: Duration = Duration::from_secs(60);
 const VALID_FOR: Duration = Duration::from_secs(90);
-/// Open checks of one node's subscribers: a node with many silent ones delays only its own.
+/// The maximum number of outstanding challenges to one node's subscribers. The limit is per node, so that unresponsive
+/// subscribers do not delay those on other nodes.
 const OPEN_PER_NODE: usize = 8;
-/// Bounds the work of a tick.
+/// The maximum number of (publisher, topic) pairs that one tick examines for due challenges.
 const VISITS_PER_TICK: usize = 64;
 
-/// One connection's view of the subscribers of one topic.
+/// The authentication state of the subscribers to one private topic, for one publisher connection.
 #[derive(Debug, Default)]
 struct Publication {
-    /// With the time of the verdict.
+    /// The subscribers that passed the challenge, each with the time at which the publisher reported that.
     accepted: BTreeMap<Subscriber, Duration>,
-    /// With the time at which the publisher was asked.
+    /// The subscribers whose challenge result is outstanding, each with the time at which the publisher was asked.
     open: BTreeMap<Subscriber, Duration>,
     rounds: BTreeMap<NodeId, Round>,
 }
@@ -39,12 +46,12 @@ struct Publication {
 #[derive(Clone, Copy, Debug)]
 struct Round {
     began: Duration,
-    /// The last number visited.
+    /// The highest subscription id that this pass over a node's subscribers has reached.
     reached: u64,
 }
 
 impl Publication {
-    /// The subscribers to challenge now.
+    /// Expires old results, and returns the subscribers that are due for a challenge. They are recorded as outstanding.
     fn visit(&mut self, topic: &str, directory: &Directory, now: Duration) -> Vec<Subscriber> {
         self.open.retain(|_, asked| now < *asked + VERDICT_WITHIN);
         self.accepted
@@ -82,7 +89,7 @@ impl Publication {
     }
 }
 
-/// A challenge that a publisher is asked to make.
+/// A request to a publisher to authenticate one subscriber of a private topic.
 pub(super) struct Check {
     pub(super) publisher: Connection,
     pub(super) topic: String,
@@ -91,15 +98,16 @@ pub(super) struct Check {
 
 type Key = (Connection, String);
 
+/// The authentication state of all private topics, by publisher connection and topic.
 #[derive(Debug, Default)]
 pub(super) struct Publications {
     all: BTreeMap<Key, Publication>,
-    /// Where the last tick stopped.
+    /// The last entry that the previous tick examined, or `None` to start from the beginning.
     visited: Option<Key>,
 }
 
 impl Publications {
-    /// Replaces the private topics to which a connection sends.
+    /// Replaces the set of private topics to which a connection publishes.
     pub(super) fn publish(&mut self, publisher: Connection, topics: &BTreeSet<&str>) {
         let keys = self.all.range((publisher, String::new())..).map(|(key, _)| key);
         let own = keys.take_while(|(connection, _)| *connection == publisher);
@@ -136,7 +144,8 @@ impl Publications {
         checks
     }
 
-    /// False if this connection was not asked about that subscriber, or answers too late.
+    /// Records a publisher's report on whether a subscriber passed its challenge (`good`). Returns false if the report
+    /// was not requested or came too late.
     pub(super) fn judge(&mut self, key: &Key, subscriber: Subscriber, good: bool, now: Duration) -> bool {
         let Some(publication) = self.all.get_mut(key) else {
             return false;
@@ -152,7 +161,7 @@ impl Publications {
         true
     }
 
-    /// The subscribers that get this connection's messages, ascending.
+    /// Returns the subscribers that `publisher` has currently authenticated for a private topic, in ascending order.
     pub(super) fn accepted(&self, publisher: Connection, topic: &str, now: Duration) -> Vec<Subscriber> {
         let publication = self.all.get(&(publisher, topic.to_owned()));
         let accepted = publication.into_iter().flat_map(|publication| &publication.accepted);

@@ -1,5 +1,7 @@
-//! The limits of senders (spec/amop.md 4). A sender is charged together with those that one party can multiply it into: a
-//! connection with its certificate, a peer with its agency.
+//! The rate and memory quotas of AMOP senders (spec/amop.md 4).
+//!
+//! A connection is also charged to its certificate, and a peer to its agency. A party therefore cannot multiply its
+//! quota without bound by opening more connections or running more nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,12 +11,14 @@ use althing_types::NodeId;
 use super::message::Connection;
 use super::wire::TOPICS_MAX;
 
-/// The fingerprint of an agency's key; none for nodes that a chain certificate issued.
+/// The fingerprint of an agency's key, or `None` for nodes whose certificate was issued directly by the consortium's
+/// root.
 pub(super) type Agency = Option<[u8; 32]>;
 
-/// How far a sender may be ahead of its rate.
+/// The burst allowance: a sender may run ahead of its rate limit by this much time.
 const BURST: Duration = Duration::from_secs(1);
 
+/// The origin of an AMOP message, whose quotas are charged for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sender {
     Application(Connection),
@@ -44,7 +48,7 @@ impl Sender {
 }
 
 impl Account {
-    /// Its limits, as a multiple of a connection's.
+    /// Returns the size of this account's quota, as a multiple of a single connection's.
     const fn share(self) -> usize {
         match self {
             Self::Connection(_) => 1,
@@ -55,7 +59,7 @@ impl Account {
     }
 }
 
-/// The limits of a connection.
+/// The maximum pending requests, request bytes and topics of one connection.
 const HELD_MAX: Held = Held {
     requests: 512,
     bytes: 8 << 20,
@@ -64,7 +68,7 @@ const HELD_MAX: Held = Held {
 const MESSAGES_PER_SECOND: f64 = 2_000.0;
 const BYTES_PER_SECOND: f64 = (8 << 20) as f64;
 
-/// Memory that a sender occupies.
+/// An amount of memory quota: pending requests, their bytes, and topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Held {
     requests: usize,
@@ -107,10 +111,11 @@ impl Held {
 #[derive(Clone, Copy, Debug, Default)]
 struct Usage {
     held: Held,
-    /// When all that it sent would have been sent at its rate.
+    /// The time at which all traffic charged so far would have finished if it were sent at the permitted rate.
     paid_at: Duration,
 }
 
+/// The current quota usage of every connection, client, peer and agency.
 #[derive(Debug, Default)]
 pub(super) struct Quotas(BTreeMap<Account, Usage>);
 
@@ -119,7 +124,8 @@ impl Quotas {
         self.0.get(&account).copied().unwrap_or_default()
     }
 
-    /// Charges traffic to the sender's rate; false, and nothing charged, if it is too far ahead already.
+    /// Charges messages and bytes to the sender's rate limits. Returns false, without charging, if the sender has used
+    /// up its burst allowance.
     pub(super) fn spend(&mut self, sender: Sender, messages: usize, bytes: usize, now: Duration) -> bool {
         let accounts = sender.accounts();
         if accounts
@@ -136,7 +142,8 @@ impl Quotas {
         true
     }
 
-    /// False, and nothing held, if it does not fit.
+    /// Reserves `more` in the sender's memory quotas. Returns false, without reserving anything, if it would exceed
+    /// one.
     pub(super) fn hold(&mut self, sender: Sender, more: Held) -> bool {
         let sum = |account: &Account| self.usage(*account).held.combine(more, usize::saturating_add);
         let fits = sender
@@ -160,7 +167,8 @@ impl Quotas {
         }
     }
 
-    /// Debts outlive connections, so reconnecting gains nothing.
+    /// Removes the accounts that hold no memory and are within their rate. Others outlive their connections, so that
+    /// reconnecting does not reset a limit.
     pub(super) fn forget_idle(&mut self, now: Duration) {
         self.0
             .retain(|_, usage| usage.paid_at > now || usage.held != Held::default());

@@ -1,4 +1,4 @@
-//! Requests that wait for an answer, each at one subscriber at a time.
+//! The AMOP requests that await an answer. A request is offered to one subscriber at a time, until one answers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,16 +9,17 @@ use super::message::{Connection, Seq};
 use super::quota::{Held, Sender};
 use super::topic::{Body, Subscriber};
 
+/// An AMOP request that awaits an answer.
 #[derive(Debug)]
 pub(super) struct Request {
     pub(super) sender: Sender,
-    /// The number by which a sending peer knows it.
+    /// The id that the sending peer gave this request, which the answer must repeat. It is 0 for a local sender.
     pub(super) id_at_peer: u64,
     pub(super) seq: Seq,
     pub(super) body: Body,
     /// The subscribers that were not tried yet.
     pub(super) untried: Vec<Subscriber>,
-    /// The result if none of them answers.
+    /// The result code to return to the sender if no remaining subscriber answers.
     pub(super) failure: i32,
 }
 
@@ -28,16 +29,17 @@ impl Request {
     }
 }
 
-/// The one party that may answer, and the id that its answer must have.
+/// The current delivery attempt of a request: the only party that may answer, and the id that its answer must carry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Attempt {
     Application(Connection, Seq),
     Peer(NodeId, u64),
-    /// A challenge that waits to be revealed, under a random number.
+    /// A challenge whose hash was announced and whose delivery is being delayed. The random number only makes the key
+    /// unique.
     Announced(u64),
 }
 
-/// Each with its deadline.
+/// The pending requests, keyed by their current delivery attempt, each with that attempt's deadline.
 #[derive(Debug, Default)]
 pub(super) struct Requests(BTreeMap<Attempt, (Request, Duration)>);
 
@@ -54,7 +56,8 @@ impl Requests {
         self.0.insert(attempt, (request, deadline));
     }
 
-    /// `None` from the deadline on, however late the next tick is: the proof of a key rests on that.
+    /// Removes and returns the request that waits for this attempt's answer. Returns `None` once the deadline has
+    /// passed, even if no tick has run yet, because the protection against relayed challenges depends on it.
     pub(super) fn take(&mut self, attempt: &Attempt, now: Duration) -> Option<Request> {
         self.0.get(attempt).filter(|(_, deadline)| now < *deadline)?;
         self.0.remove(attempt).map(|(request, _)| request)

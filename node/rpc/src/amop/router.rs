@@ -1,4 +1,5 @@
-//! Decides where each message goes (spec/amop.md 1). Time is an argument, and chance follows from a seed.
+//! Routes AMOP messages between local applications and peers (spec/amop.md 1). The router is deterministic: callers
+//! pass in the time, and its random choices come from a seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,18 +19,21 @@ use super::requests::{Attempt, Request, Requests};
 use super::topic::{BODY_BYTES_MAX, Body, Kind, Subscriber};
 use super::wire::PeerMessage;
 
-/// FISCO's time-outs.
+/// How long a subscribed application has to answer a request. This and `NODE_TIMEOUT` are FISCO's values.
 const APPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
 const NODE_TIMEOUT: Duration = Duration::from_secs(30);
-/// As many applications as fit into the time of a node.
+/// The maximum number of subscribers that are tried for one request. This many `APPLICATION_TIMEOUT`s fit into one
+/// `NODE_TIMEOUT`.
 const ATTEMPTS_MAX: usize = 6;
-/// Copies for this node's applications share their memory, and so many of them cost as one message.
+/// The number of local deliveries of a multicast that are charged as one message. They are cheap because they share one
+/// buffer.
 const COPIES_PER_MESSAGE: usize = 16;
-/// Bytes of a peer's list of topics that cost as one message.
+/// The number of bytes of a peer's topic list that are charged to its rate limit as one message.
 const LIST_BYTES_PER_MESSAGE: usize = 64;
-/// An answer up to this length, such as a signature, is paid for by its request.
+/// The size up to which an answer, such as a signature, is not charged to the rate limit of the party that answers.
 const FREE_ANSWER_BYTES: usize = 512;
 
+/// The state machine that routes one node's AMOP messages and enforces their quotas.
 #[derive(Debug)]
 pub(super) struct Router {
     own: NodeId,
@@ -39,7 +43,7 @@ pub(super) struct Router {
     commitments: Commitments,
     pub(super) requests: Requests,
     pub(super) quotas: Quotas,
-    /// The topics that each connection's quota is charged for.
+    /// The number of topics that are charged to each connection's quota.
     topic_counts: BTreeMap<Connection, usize>,
 }
 
@@ -211,7 +215,8 @@ impl Router {
         self.quotas.forget_idle(now);
     }
 
-    /// False if the list is over a quota. The connection then keeps those of its topics that it had before.
+    /// Replaces the topics that a connection subscribes or publishes to. Returns false if the list exceeds a quota; the
+    /// connection then keeps only the listed topics that it already had.
     fn set_topics(&mut self, connection: Connection, names: &[String]) -> bool {
         let mut subscribed = BTreeMap::new();
         let mut published = BTreeSet::new();
@@ -252,7 +257,8 @@ impl Router {
         fits
     }
 
-    /// Where an application's message may go, grouped by node.
+    /// Returns the possible recipients of a local application's message, ordered by node. For a private topic, these
+    /// are only the subscribers that the sender has authenticated.
     fn subscribers_for(&self, sender: Connection, topic: &str, now: Duration) -> Vec<Subscriber> {
         if Kind::of(topic) == Kind::Public {
             let nodes = self.directory.nodes_with(topic);
@@ -263,7 +269,8 @@ impl Router {
         accepted
     }
 
-    /// Where a peer's message may go: never to another peer, and for a private topic only to those that it names.
+    /// Returns the local subscribers that may receive a peer's message, which is never forwarded to another peer. For a
+    /// private topic, only the subscription ids in `named` qualify.
     fn own_subscribers(&self, topic: &str, named: &[u64]) -> Vec<Subscriber> {
         if Kind::of(topic) == Kind::Public {
             let first = self.directory.nodes_with(topic).take(1);
@@ -275,7 +282,8 @@ impl Router {
             .collect()
     }
 
-    /// False if it was refused, for all subscribers or for a node's. An application without room misses it unnoticed.
+    /// Sends a message to all subscribers in `to`. Returns false if the sender is over its quota or a peer's queue
+    /// refuses the message. A local application with a full queue misses the message without affecting the result.
     fn multicast(
         &mut self,
         sender: Sender,
@@ -338,7 +346,8 @@ impl Router {
         }
     }
 
-    /// Holds a challenge back, also from a subscriber at this node. The tick that ends the wait sends it.
+    /// Sends a challenge's hash to the subscriber's node, and delays the challenge itself until the first tick after
+    /// `REVEAL_AFTER`. The delay also applies to a local subscriber.
     fn announce(&mut self, request: Request, to: NodeId, now: Duration, out: &mut impl Outlet) {
         if to != self.own {
             match out.send(&to, PeerMessage::Commit(commitment(&request.body)).encode()) {
@@ -387,7 +396,8 @@ impl Router {
             Some(_) => Body::new(subscription.challenges.as_ref()?, request.body.content()),
             None => request.body.clone(),
         };
-        // Applications see the seq as the message's id, so it stays if it can. An SDK takes its own seq for the answer.
+        // Applications use the seq as the message id, so it is kept unless it would be ambiguous. An SDK would mistake
+        // a request with its own seq for the answer.
         let taken = request.sender == Sender::Application(connection)
             || self.requests.contains(&Attempt::Application(connection, request.seq));
         let seq = if taken { self.new_seq() } else { self.shown_seq(request) };
@@ -413,7 +423,8 @@ impl Router {
         (sent == Sent::Queued).then_some(Attempt::Peer(to.node, id))
     }
 
-    /// A challenge's own seq stays secret, or a late signature could reach the publisher as another message with that seq.
+    /// Returns the request id (seq) to forward with a request. A challenge gets a random one: an attacker that knew the
+    /// original could deliver a late signature to the publisher in another message with that id.
     fn shown_seq(&mut self, request: &Request) -> Seq {
         request.body.challenged().map_or(request.seq, |_| self.new_seq())
     }
@@ -457,7 +468,8 @@ fn at<'a>(node: NodeId, numbers: impl IntoIterator<Item = &'a u64>) -> impl Iter
     numbers.into_iter().map(move |&number| Subscriber { node, number })
 }
 
-/// Answers the sender if the body is no message.
+/// Validates the body of an application's message. If it is malformed or too long, sends an error to the application
+/// and returns `None`.
 fn parse(from: Connection, seq: Seq, body: Bytes, out: &mut impl Outlet) -> Option<Body> {
     let (event, result) = match body.len() {
         ..=BODY_BYTES_MAX => (Event::Malformed, code::NO_NODE),
@@ -486,7 +498,8 @@ fn reply(request: &Request, result: i32, body: Bytes, out: &mut impl Outlet) {
             out.send(&to, PeerMessage::Answer { id, result, body }.encode()) == Sent::Queued
         }
     };
-    // Where a long answer finds no room, a refusal may, and spares the sender its time-out.
+    // If a long answer does not fit into the queue, a short refusal may, and saves the sender from waiting for its
+    // timeout.
     let long = !body.is_empty();
     if !send(result, body) && long {
         send(code::REFUSED, Bytes::new());

@@ -1,33 +1,33 @@
-//! The names of topics, and messages that begin with one.
+//! AMOP topic names and their reserved prefixes, and the encoding of a message body as a topic followed by content.
 
 use althing_types::NodeId;
 use bytes::Bytes;
 
-/// The longest message with its topic.
+/// The maximum size of an AMOP message in bytes, including its topic.
 pub(super) const BODY_BYTES_MAX: usize = 4 << 20;
-/// One byte holds the length of a topic and counts itself.
+/// The maximum length of a topic name in bytes. The one-byte length prefix counts itself, which leaves 254.
 pub(crate) const TOPIC_BYTES_MAX: usize = 254;
 
 const PRIVATE: &str = "#!$TopicNeedVerify_";
 const CHALLENGES: &str = "#!$VerifyChannel_";
 const PUBLISHER: &str = "#!$PushChannel_";
-/// Followed by a group, the topic of its block notifications.
+/// The prefix of the topics for new-block notifications. The group id follows it.
 pub(crate) const BLOCKS: &str = "_block_notify_";
-/// An underscore and 32 random characters end the topic on which a subscriber takes challenges.
+/// The length of the suffix of a subscriber's challenge topic: an underscore and 32 random characters.
 const RANDOM_SUFFIX_BYTES: usize = 33;
-/// SDKs send 32 hex digits.
+/// The maximum length of an authentication challenge in bytes. SDKs send 32 hex digits.
 const CHALLENGE_BYTES_MAX: usize = 64;
 
-/// The meaning of a name in an application's list.
+/// The meaning of an entry in an application's topic list, which its prefix determines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind<'a> {
     Public,
     Private,
-    /// The application takes challenges for this private topic.
+    /// The application receives authentication challenges for the given private topic under this name.
     Challenges(&'a str),
-    /// The application sends to this private topic.
+    /// The application publishes to the given private topic.
     Publisher(&'a str),
-    /// Block notifications, and names that no message can have.
+    /// Not an AMOP topic: either a block notification topic or an invalid name.
     Other,
 }
 
@@ -49,7 +49,7 @@ impl<'a> Kind<'a> {
     }
 }
 
-/// One connection's subscription to one topic. A node never gives a number twice.
+/// Identifies one connection's subscription to one topic, by its node and a number that the node never reuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Subscriber {
     pub(super) node: NodeId,
@@ -57,10 +57,11 @@ pub(super) struct Subscriber {
 }
 
 impl Subscriber {
-    /// In place of a number: the node chooses among its subscribers of a public topic.
+    /// The wildcard subscription number, which lets the receiving node choose among its subscribers to a public topic.
     pub(super) const ANY: u64 = 0;
 
-    /// The text that a publisher repeats in its verdict.
+    /// Returns the string that identifies this subscriber to a publisher, which repeats it when it reports the result
+    /// of a challenge.
     pub(super) fn name(&self) -> String {
         format!("{}_{:016x}", self.node, self.number)
     }
@@ -73,27 +74,28 @@ impl Subscriber {
         })
     }
 
-    /// The topic that leads to this subscriber alone, from any node. The subscriber's own choice would not do: others could
-    /// subscribe to it too, and be credited with its signature.
+    /// Returns a topic that reaches only this subscriber, from any node. The challenge topic that the subscriber chose
+    /// is unsafe for this: others could subscribe to it too, and be credited with its signature.
     pub(super) fn challenge_topic(&self) -> String {
         format!("{CHALLENGES}{}", self.name())
     }
 }
 
-/// A body as the channel carries it: the topic's length plus one, the topic of at most [`TOPIC_BYTES_MAX`], the content.
+/// Encodes a message body: one byte with the topic's length plus one, the topic, and the content. The topic must not
+/// exceed [`TOPIC_BYTES_MAX`].
 pub(crate) fn with_topic(topic: &str, content: &[u8]) -> Vec<u8> {
     let length = u8::try_from(topic.len() + 1).unwrap_or(u8::MAX);
     [&[length], topic.as_bytes(), content].concat()
 }
 
-/// The topic and the content of such a body.
+/// Splits a message body into its length-prefixed topic and its content. Returns `None` if it is malformed.
 pub(crate) fn split_topic(body: &[u8]) -> Option<(&str, &[u8])> {
     let (length, rest) = body.split_first()?;
     let (topic, content) = rest.split_at_checked(usize::from(length.checked_sub(1)?))?;
     Some((str::from_utf8(topic).ok()?, content))
 }
 
-/// Such a body, within the limit of a message.
+/// A validated AMOP message body: a length-prefixed topic followed by content, within the size limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Body(Bytes);
 
@@ -102,7 +104,8 @@ impl Body {
         (bytes.len() <= BODY_BYTES_MAX && split_topic(&bytes).is_some()).then_some(Self(bytes))
     }
 
-    /// The topic must be of a [`Kind`] that bounds its length.
+    /// Creates a message body. The topic's length must already have been checked, as classifying it into a [`Kind`]
+    /// does.
     pub(super) fn new(topic: &str, content: &[u8]) -> Self {
         Self(with_topic(topic, content).into())
     }
@@ -119,8 +122,8 @@ impl Body {
         &self.0
     }
 
-    /// The subscriber that this is a challenge for. An SDK signs the hash of any content, so only short, plain text passes: a
-    /// transaction must not.
+    /// Returns the addressed subscriber if this message is a valid authentication challenge. Only short, plain text
+    /// qualifies: an SDK signs the hash of any challenge, and must not be tricked into signing a transaction.
     pub(super) fn challenged(&self) -> Option<Subscriber> {
         let subscriber = Subscriber::from_name(self.topic().strip_prefix(CHALLENGES)?)?;
         let plain = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'-';

@@ -1,4 +1,4 @@
-//! The messages between nodes (spec/amop.md 2). Numbers are big-endian.
+//! The encoding of AMOP messages between nodes (spec/amop.md 2). Numbers are big-endian.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 
@@ -6,9 +6,9 @@ use super::commitments::Commitment;
 use super::message::Seq;
 use super::topic::{BODY_BYTES_MAX, Body, Kind};
 
-/// Entries of one list of topics, and so the subscriptions of one node.
+/// The maximum number of entries in a node's topic list, which also limits its subscriptions.
 pub(super) const TOPICS_MAX: usize = 8_192;
-/// Subscribers that a publisher may accept for one private topic.
+/// The maximum number of subscribers that a publisher can authenticate for one private topic.
 pub(super) const ACCEPTED_MAX: usize = 256;
 
 const HELD: u8 = 0;
@@ -18,13 +18,15 @@ const ANSWER: u8 = 3;
 const MULTICAST: u8 = 4;
 const COMMIT: u8 = 5;
 
+/// An AMOP message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PeerMessage {
-    /// The version of the receiver's topics that the sender has.
+    /// Reports which version of the receiver's topic list the sender has.
     Held {
         version: u64,
     },
-    /// All of the sender's topics: a public one once, a private one with the number of each subscriber.
+    /// The sender's complete topic list. A public topic appears once, and a private topic once for each subscription,
+    /// with its id.
     Topics {
         version: u64,
         topics: Vec<(String, u64)>,
@@ -40,18 +42,20 @@ pub(super) enum PeerMessage {
         result: i32,
         body: Bytes,
     },
-    /// `subscribers` is empty for a public topic.
+    /// A message for all subscribers on the receiving node. For a private topic, `subscribers` lists the permitted
+    /// subscription ids; for a public one it is empty.
     Multicast {
         seq: Seq,
         subscribers: Vec<u64>,
         body: Body,
     },
-    /// Announces a challenge.
+    /// Announces the hash of an authentication challenge that will follow.
     Commit(Commitment),
 }
 
 impl PeerMessage {
-    /// Only a list of topics takes time to decode.
+    /// Returns whether `payload` is a topic list, without decoding it. This is the only message that is expensive to
+    /// decode.
     pub(super) fn is_topics(payload: &[u8]) -> bool {
         payload.first() == Some(&TOPICS)
     }
@@ -105,7 +109,7 @@ impl PeerMessage {
         out.into()
     }
 
-    /// `None` for bytes that no honest node sends.
+    /// Decodes a peer's message. Returns `None` if it is malformed or exceeds a limit.
     pub(super) fn decode(mut bytes: Bytes) -> Option<Self> {
         match bytes.try_get_u8().ok()? {
             HELD => {
@@ -144,7 +148,8 @@ fn seq(bytes: &mut Bytes) -> Option<Seq> {
     Some(seq)
 }
 
-/// Ascending, so that a list cannot multiply a message by naming one subscriber again.
+/// Decodes the subscription ids of a multicast. They must be strictly ascending, so that a peer cannot amplify a
+/// message by repeating one.
 fn subscribers(bytes: &mut Bytes) -> Option<Vec<u64>> {
     let count = Some(usize::from(bytes.try_get_u16().ok()?)).filter(|count| *count <= ACCEPTED_MAX)?;
     let numbers: Vec<u64> = (0..count).map(|_| bytes.try_get_u64().ok()).collect::<Option<_>>()?;

@@ -1,16 +1,17 @@
-//! The bundles that a node passes between its operator and its peers (spec/governance.md 3).
+//! The types of `althing_exchangeBundles`. A *bundle* holds an agency's public facts, such as certificates and
+//! addresses; nodes relay bundles between the agencies' operators (spec/governance.md 3).
 
 use alloy_primitives::B512;
 use althing_types::{B256, Bytes};
 use serde::{Deserialize, Serialize};
 
-/// An agency's public facts, as its operator signed them.
+/// An agency's public facts (certificates, accounts and addresses), signed by its operator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedBundle {
     /// The agency certificate in PEM.
     pub certificate: Bytes,
     pub sequence: u64,
-    /// Text that the node does not read.
+    /// The bundle's content, which the node relays without parsing.
     pub body: Bytes,
     pub signature: B512,
 }
@@ -20,8 +21,8 @@ pub struct SignedBundle {
 pub struct BundleExchange {
     /// The digests of all bundles that the node holds.
     pub held: Vec<B256>,
-    /// The first of those that the caller does not know.
+    /// Bundles that the node holds and the caller does not have yet. The list may be truncated.
     pub bundles: Vec<SignedBundle>,
-    /// A sentence for each given bundle that the node did not take.
+    /// An explanation for each submitted bundle that the node rejected.
     pub refusals: Vec<String>,
 }

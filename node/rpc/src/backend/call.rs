@@ -1,4 +1,4 @@
-//! Calls that are not signed: what is asked, what is pretended, how they end.
+//! The context, cancellation and outcomes of read-only EVM calls such as `eth_call`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,38 +11,38 @@ use althing_types::call::{BlockOverrides, StateOverrides};
 pub struct Cancel(Arc<AtomicBool>);
 
 impl Cancel {
-    /// Cancels.
+    /// Asks the running work to stop.
     pub fn cancel(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    /// The flag itself, for work that polls it directly.
+    /// Returns the underlying cancellation flag, for code that polls it directly.
     pub fn flag(&self) -> &AtomicBool {
         &self.0
     }
 
-    /// Whether the call should stop.
+    /// Returns whether cancellation has been requested.
     pub fn is_cancelled(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
 
-/// Where and how a call runs.
+/// The block at which a read-only call runs, with its overrides and its cancellation flag.
 #[derive(Clone, Debug, Default)]
 pub struct CallContext {
-    /// The block whose state and environment it sees.
+    /// The height of the block whose state and environment the call sees.
     pub height: u64,
-    /// Whether it sees the environment of the block after that one instead: the next number, and the present time.
+    /// Whether the call runs as if in the block after `height`, with the next block number and the current time.
     pub in_next_block: bool,
-    /// Accounts to see differently.
+    /// Account state to substitute during the call.
     pub state: StateOverrides,
-    /// Block fields to see differently.
+    /// Block fields to substitute during the call.
     pub block: BlockOverrides,
-    /// Must be polled during execution.
+    /// The cancellation flag, which the backend must poll during execution.
     pub cancel: Cancel,
 }
 
-/// How a call ended.
+/// The result of a read-only call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallOutcome {
     Returned { output: Bytes, gas_used: u64 },
@@ -52,31 +52,34 @@ pub enum CallOutcome {
 /// Why a call failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallFailure {
-    /// `REVERT`, or a right that is lacking.
+    /// The call executed `REVERT`, or lacked a permission.
     Reverted {
         /// The revert data.
         output: Bytes,
-        /// The decoded `Error(string)` or `Panic(uint256)`, with a selector of either hash.
+        /// The decoded `Error(string)` or `Panic(uint256)`, if any. Both Keccak-256 and SM3 selectors are recognised.
         reason: Option<String>,
         gas_used: u64,
-        /// FISCO's receipt status: 22 for `REVERT`, 25, 30 or 31 for a right that is lacking.
+        /// FISCO's receipt status: 22 for `REVERT`, 25 for a missing permission, and 30 or 31 for a frozen contract or
+        /// account.
         status: u32,
     },
-    /// An exceptional halt; the reason in Ethereum clients' words, such as `out of gas` or `invalid opcode: INVALID`.
+    /// The EVM halted with an exception. `reason` has the wording of Ethereum clients, such as `out of gas` or `invalid
+    /// opcode: INVALID`.
     Halted {
         reason: String,
         gas_used: u64,
-        /// FISCO's receipt status.
+        /// FISCO's receipt status code for this failure.
         status: u32,
     },
     /// A failure that has only a message, such as `insufficient funds for gas * price + value`.
     Refused(String),
 }
 
+/// The result of a gas estimate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EstimateOutcome {
-    /// The least gas.
+    /// The lowest gas limit with which the call succeeds.
     Gas(u64),
-    /// The call fails with any gas allowed.
+    /// The call fails even with the maximum gas.
     Failed(CallFailure),
 }

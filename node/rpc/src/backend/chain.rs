@@ -1,18 +1,18 @@
-//! Committed blocks and what is in them.
+//! The committed blocks, transactions and receipts that the backend returns to RPC handlers.
 
 use std::sync::Arc;
 
 use althing_types::query::TransactionLocation;
 use althing_types::{Address, B256, Block, Header, Receipt, RecoveredTransaction, Section};
 
-/// A committed block.
+/// The height and hash of the newest committed block of a chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
     pub height: u64,
     pub hash: B256,
 }
 
-/// A header with its hash and its section.
+/// A block without its transactions: the Ethereum header, its hash, and Althing's additional fields (`section`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeaderView {
     /// The block hash.
@@ -23,7 +23,7 @@ pub struct HeaderView {
     pub transactions: u64,
 }
 
-/// A block with what its readers need beside it.
+/// A committed block with its hash and the senders of its transactions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BlockView {
     /// The block hash.
@@ -33,37 +33,39 @@ pub struct BlockView {
     pub senders: Arc<Vec<Address>>,
 }
 
-/// A transaction with its sender and its location.
+/// A committed transaction with its sender and its position in the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MinedTransaction {
     /// The transaction and who signed it.
     pub recovered: RecoveredTransaction,
-    /// Its block and its index there.
+    /// The block that contains the transaction, and its index in that block.
     pub location: TransactionLocation,
 }
 
 /// A mined transaction with its receipt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MinedReceipt {
-    /// The transaction.
+    /// The transaction that this receipt belongs to.
     pub mined: MinedTransaction,
     pub receipt: Receipt,
-    /// How many events the block has before this transaction's.
+    /// The number of logs that earlier transactions in the block emitted, which is the index of this transaction's
+    /// first log.
     pub first_log_index: u64,
 }
 
-/// The place from which a filter or a subscription goes on.
+/// The position in the chain at which a log filter or subscription resumes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogCursor {
     pub height: u64,
-    /// The index of the transaction that has the event. It saves reading the receipts before it for each page.
+    /// The index of the transaction that emitted the next log. It avoids rereading the block's earlier receipts for
+    /// each page.
     pub transaction: u64,
-    /// The position among the block's events.
+    /// The index of the next log among all logs of the block.
     pub log_index: u64,
 }
 
 impl LogCursor {
-    /// The beginning of a block.
+    /// Returns a cursor at the start of the block at `height`.
     pub const fn at(height: u64) -> Self {
         Self {
             height,

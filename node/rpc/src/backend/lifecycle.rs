@@ -1,4 +1,5 @@
-//! A group made, started, stopped, removed and recovered while the node runs (FISCO BCOS 2.x, `GroupManager` of its JSON-RPC).
+//! The interface for creating, starting, stopping, removing and recovering groups while the node runs. It follows
+//! `GroupManager` in the JSON-RPC API of FISCO BCOS 2.x.
 
 use althing_types::GroupId;
 use serde_json::Value;
@@ -6,22 +7,22 @@ use serde_json::Value;
 /// The state of a group on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lifecycle {
-    /// The node has nothing of it.
+    /// The group does not exist on this node.
     Inexistent,
-    /// It stops: its last block is written and its ledger closed.
+    /// The group is writing its last block and closing its ledger.
     Stopping,
-    /// It runs.
+    /// The group is running.
     Running,
-    /// It was made or stopped by a person, and stays so until a person starts it.
+    /// An administrator has created or stopped the group. It stays stopped until an administrator starts it.
     Stopped,
-    /// It was removed; its data is kept until a person recovers it.
+    /// An administrator has removed the group. Its data is kept, so that it can be recovered.
     Deleted,
-    /// It should run and does not, or what is noted about it cannot be read.
+    /// The group should be running but is not, or its recorded state cannot be read.
     Unknown,
 }
 
 impl Lifecycle {
-    /// The status string of FISCO's API.
+    /// Returns the name of this state in FISCO's API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Inexistent => "INEXISTENT",
@@ -34,50 +35,51 @@ impl Lifecycle {
     }
 }
 
-/// FISCO's number for what became of a request.
+/// FISCO's result code for a request to create, start, stop, remove or recover a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum LifecycleCode {
-    /// It is done.
+    /// The request succeeded.
     Success = 0x0,
-    /// This node could not; the message says why.
+    /// The node failed to carry out the request; the message gives the reason.
     Internal = 0x1,
-    /// A group to be made is there.
+    /// The group to be created already exists.
     Exists = 0x2,
-    /// It runs.
+    /// The request was refused because the group is running.
     Running = 0x3,
-    /// It is stopped already.
+    /// The group is already stopped.
     Stopped = 0x4,
-    /// It was removed.
+    /// The request was refused because the group has been removed.
     Deleted = 0x5,
     /// There is no such group.
     NotFound = 0x6,
-    /// A parameter is not what is accepted.
+    /// A parameter is invalid.
     Parameters = 0x7,
-    /// A sealer is not connected.
+    /// One of the new group's sealers is not connected to this node.
     NotConnected = 0x8,
-    /// There is a `group.N.genesis`.
+    /// The file `group.N.genesis` already exists.
     GenesisExists = 0x9,
-    /// There is a `group.N.ini`.
+    /// The file `group.N.ini` already exists.
     SettingsExist = 0xa,
-    /// There is no `group.N.genesis`.
+    /// The file `group.N.genesis` is missing.
     GenesisMissing = 0xb,
-    /// It is being stopped.
+    /// The group is still stopping.
     Stopping = 0xd,
-    /// It was not removed.
+    /// The group cannot be recovered, because it has not been removed.
     NotDeleted = 0xe,
 }
 
+/// The response to a request that creates, starts, stops, removes or recovers a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LifecycleAnswer {
-    /// In a number.
+    /// FISCO's result code for the request.
     pub code: LifecycleCode,
     /// An explanation for the user.
     pub message: String,
 }
 
 impl LifecycleAnswer {
-    /// An answer.
+    /// Creates a response from a result code and an explanation.
     pub fn new(code: LifecycleCode, message: impl Into<String>) -> Self {
         let message = message.into();
         Self { code, message }
@@ -87,16 +89,17 @@ impl LifecycleAnswer {
 /// Changes the set of groups that a node runs. Every method may wait for the disk or for a block in progress, so it is called on a blocking
 /// thread of the runtime.
 pub trait GroupLifecycle: Send + Sync {
-    /// Makes a group's files, from what the client asked for: `{"timestamp": "ms", "sealers": [nodeID, ...]}`. It does not run yet.
+    /// Creates a group's files without starting it. `asked` is the client's parameter, `{"timestamp": "ms", "sealers":
+    /// [nodeID, ...]}`.
     fn generate(&self, group: GroupId, asked: &Value) -> LifecycleAnswer;
-    /// Runs a group that was made or stopped.
+    /// Starts a group that was newly created or stopped.
     fn start(&self, group: GroupId) -> LifecycleAnswer;
-    /// Ends a group after the block under way; it stays stopped, after a restart of the node too.
+    /// Stops a group after the block in progress. It stays stopped even if the node restarts.
     fn stop(&self, group: GroupId) -> LifecycleAnswer;
-    /// Notes that a stopped group is gone. Files and data are kept.
+    /// Marks a stopped group as removed. Its files and data are kept.
     fn remove(&self, group: GroupId) -> LifecycleAnswer;
-    /// Takes that back: the group is stopped.
+    /// Undoes the removal of a group, leaving it stopped.
     fn recover(&self, group: GroupId) -> LifecycleAnswer;
-    /// The group's state, with the reason if it is abnormal.
+    /// Returns the group's state, with an explanation if it is abnormal.
     fn status(&self, group: GroupId) -> (Lifecycle, Option<String>);
 }

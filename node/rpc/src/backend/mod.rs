@@ -1,9 +1,8 @@
-//! The traits by which this crate reads a group and the node. The shell implements them, with the types of
-//! `althing_types`.
+//! The traits through which the RPC server accesses the node and its groups. The crate `althing-node` implements them.
 //!
-//! Every method is synchronous. *Cheap* methods are called on the runtime's own threads
-//! and must answer within microseconds; the others are called on blocking threads, a bounded number at a time. Nothing
-//! here may panic; what cannot be answered is a [`BackendError`].
+//! Every method is synchronous. A method marked "must not block" is called on the async runtime's threads, and must
+//! return within microseconds. The others are called on blocking threads, a limited number at a time. No method may
+//! panic; failures are reported as a [`BackendError`].
 
 mod bundles;
 mod call;
@@ -39,10 +38,11 @@ pub use status::{
 };
 pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
 
-/// Why the node cannot answer.
+/// The reason why the node cannot answer a query.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BackendError {
-    /// The node lacks a part of that block. Tools know the first words from go-ethereum.
+    /// The requested data is older than what this node keeps. The message starts with go-ethereum's wording, which
+    /// tools recognise.
     #[error(
         "{}: block {height} is too old for this node, which has {part} from block {oldest} on; {}",
         if *part == althing_types::Part::State { "missing state" } else { "pruned history unavailable" },
@@ -50,11 +50,11 @@ pub enum BackendError {
     )]
     Pruned {
         part: althing_types::Part,
-        /// The names of members that have it.
+        /// The names of members that still have the data.
         holders: Vec<String>,
-        /// The block asked for.
+        /// The height of the requested block.
         height: u64,
-        /// The oldest block of which the node has that part.
+        /// The oldest block for which the node has this kind of data.
         oldest: u64,
     },
     /// The node does not know a hash, which may belong to one of the old blocks that it lacks.
@@ -84,24 +84,25 @@ pub enum BackendError {
         /// The names of nodes that have later blocks.
         holders: Vec<String>,
     },
-    /// A block above the head, or one this chain does not have.
+    /// The chain has no block at this height.
     #[error("block {0} not found")]
     UnknownBlock(u64),
-    /// This group cannot answer that question at all, for instance a proof where the state is no trie.
+    /// The group does not support this query, for example a state proof if the state is not stored in a trie.
     #[error("{0}")]
     Unsupported(String),
-    /// The caller gave up (see [`Cancel`]).
+    /// The caller cancelled the request (see [`Cancel`]).
     #[error("the request was cancelled")]
     Cancelled,
     /// The group is starting, stopping or halted; the text says which and why.
     #[error("{0}")]
     NotReady(String),
-    /// Corrupt or missing data, a failing disk.
+    /// An internal failure, such as corrupt or missing data or a failing disk.
     #[error("{0}")]
     Internal(String),
 }
 
-/// Returns the last clause of an error about data that this node lacks.
+/// Returns the advice that ends an error about missing data: which of the `holders` to ask instead, or that nobody has
+/// the data.
 fn whom_to_ask(holders: &[String]) -> String {
     if holders.is_empty() {
         "no connected member has them".to_owned()
@@ -110,7 +111,7 @@ fn whom_to_ask(holders: &[String]) -> String {
     }
 }
 
-/// Why a group of the node cannot be reached.
+/// The reason why a client cannot use a group on this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum GroupUnavailable {
     /// The node has no such group.
@@ -127,105 +128,111 @@ pub enum GroupUnavailable {
         "this client is not allowed to access group {0}: show a certificate whose public key is in the group's sdk_allowlist on this node"
     )]
     NotOnAllowlist(GroupId),
-    /// The group's permission read does not admit the client.
+    /// The client does not have the group's read permission.
     #[error("permission read of group {0} does not admit this client; {HOW_TO_READ}")]
     NotPermitted(GroupId),
 }
 
-/// The remedy for a client without the permission read.
+/// The advice in the error message for a client that lacks the read permission.
 pub(crate) const HOW_TO_READ: &str = "show a client certificate that it names, or on a plain loopback port the node's admin token \
     (`Authorization: Bearer TOKEN`); a vote of the committee can add an agency or a certificate";
 
-/// One node, as a server of its groups.
+/// The RPC server's interface to the node as a whole: its groups, peers and status.
 pub trait NodeBackend: Send + Sync {
-    /// The node's groups, ascending. Cheap.
+    /// Returns the ids of the running groups in ascending order. Must not block.
     fn groups(&self) -> Vec<GroupId>;
-    /// A group by its id. Cheap: asked for at every request.
+    /// Returns the backend of a group, or the reason why it is unavailable. It is called for every request, and must
+    /// not block.
     fn group(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable>;
-    /// The group served at `/`. Cheap.
+    /// Returns the group that is served at the path `/`, if any. Must not block.
     fn default_group(&self) -> Option<GroupId>;
-    /// Facts of the binary. Cheap.
+    /// Returns the program's version and build information. Must not block.
     fn client_version(&self) -> ClientVersion;
-    /// This node's identity and where it listens for peers. Cheap.
+    /// Returns this node's identity and the address on which it listens for peers. Must not block.
     fn own(&self) -> PeerInfo;
-    /// The connected peers, whatever their groups. Cheap.
+    /// Returns all connected peers, regardless of their groups. Must not block.
     fn peers(&self) -> Vec<PeerInfo>;
-    /// The `host:port` of every peer that the node dials, ascending. Cheap.
+    /// Returns the sorted `host:port` addresses of the peers that the node is configured to connect to. Must not block.
     fn configured_peers(&self) -> Vec<String>;
-    /// Whether the p2p listener is up. Cheap.
+    /// Returns whether the node accepts connections from peers. Must not block.
     fn listening(&self) -> bool;
-    /// How the node and its groups fare. Cheap.
+    /// Returns the status of the node and its groups, for `althing_status`. Must not block.
     fn status(&self) -> NodeStatus;
-    /// `None` if group administration is disabled. Cheap.
+    /// Returns the interface for creating, starting and stopping groups, or `None` if that is disabled. Must not block.
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle>;
-    /// The exchange of messages between applications. Cheap.
+    /// Returns the broker for AMOP messages between applications. Must not block.
     fn amop(&self) -> &Arc<crate::amop::Amop>;
-    /// Takes bundles from the operator, and returns those of peers whose digests it does not know.
+    /// Accepts signed bundles of agencies' public facts from the operator, and returns held bundles whose digests the
+    /// operator does not know yet.
     fn exchange_bundles(&self, _given: Vec<SignedBundle>, _known: &BTreeSet<B256>) -> BundleExchange {
         BundleExchange::default()
     }
 }
 
-/// One group of the node. `height` is always that of a committed block; state questions mean the state after it.
+/// The RPC server's interface to one group. A `height` always refers to a committed block, and state queries read the
+/// state after that block.
 ///
-/// [`Self::height_of`], [`Self::transaction`] and [`Self::receipt`] fail, instead of returning `None`, if the hash may belong to a block that
-/// this node lacks. A transaction that is in the pool, or was dropped from it lately, always gives `None`.
+/// [`Self::height_of`], [`Self::transaction`] and [`Self::receipt`] fail, instead of returning `None`, if the hash may
+/// belong to a block that this node lacks. A transaction that is in the pool, or was recently dropped from it, always
+/// gives `None`.
 pub trait GroupBackend: Send + Sync {
-    /// The group's immutable properties. Cheap.
+    /// Returns the group's immutable properties. Must not block.
     fn info(&self) -> &GroupInfo;
-    /// The rules of its EVM. Cheap.
+    /// Returns the EVM's fork id and precompiled contracts, for `eth_config`. Must not block.
     fn fork(&self) -> Fork;
-    /// The edition's hash. Cheap.
+    /// Returns the group's hash function, Keccak-256 or SM3. Must not block.
     fn hash_fn(&self) -> HashFn;
-    /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
+    /// Returns whether this node receives the group's blocks: as a sealer, as an observer, or because non-members are
+    /// allowed to. Must not block.
     fn is_member(&self) -> bool {
         true
     }
-    /// Whether `sdk_allowlist` is empty or has this key of a client's certificate. Cheap.
+    /// Returns whether `sdk_allowlist` admits a client whose certificate has this public key. An empty list admits
+    /// everyone. Must not block.
     fn allows(&self, _public_key: Option<&NodeId>) -> bool {
         true
     }
-    /// `flow_control.limit_req` of the group. Cheap.
+    /// Returns the group's request rate limit (`flow_control.limit_req`), if set. Must not block.
     fn requests_per_second(&self) -> Option<u32> {
         None
     }
-    /// The grantees of the permission read after the last committed block. Cheap.
+    /// Returns who has the read permission as of the last committed block. Must not block.
     fn readers(&self) -> Grantees;
-    /// The last committed block. Cheap.
+    /// Returns the height and hash of the last committed block. Must not block.
     fn head(&self) -> Head;
-    /// The heights from which this node has each part of the ledger. Cheap.
+    /// Returns the oldest heights for which this node has headers, transactions, receipts and state. Must not block.
     fn oldest(&self) -> Oldest {
         Oldest::default()
     }
-    /// Fails with [`BackendError::Syncing`] while the node is joining or far behind. Call it before telling a client that a block above the
-    /// head does not exist. Cheap.
+    /// Fails with [`BackendError::Syncing`] while the node is joining or far behind. Call it before reporting that a
+    /// block above the head does not exist. Must not block.
     fn require_caught_up(&self) -> Result<(), BackendError> {
         Ok(())
     }
-    /// The header of a block. Cheap.
+    /// Returns the header at `height`, or `None` if there is no such block. Must not block.
     fn header(&self, height: u64) -> Result<Option<HeaderView>, BackendError>;
-    /// The height of a committed block. Cheap.
+    /// Returns the height of the committed block with this hash, if any. Must not block.
     fn height_of(&self, hash: &B256) -> Result<Option<u64>, BackendError>;
-    /// A block with its senders.
+    /// Returns the block at `height` with the senders of its transactions, or `None` if there is no such block.
     fn block(&self, height: u64) -> Result<Option<BlockView>, BackendError>;
-    /// The receipts of a block, in the order of its transactions.
+    /// Returns a block's receipts in transaction order, or `None` if there is no such block.
     fn receipts(&self, height: u64) -> Result<Option<Arc<Vec<Receipt>>>, BackendError>;
-    /// The certificate beside a block; none for block 0.
+    /// Returns the commit certificate of the block at `height`. Block 0 has none.
     fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, BackendError>;
-    /// The sealers of a height, ascending.
+    /// Returns the sealers that decide the block at `height`, in ascending order.
     fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError>;
-    /// The height of the block that has a transaction. Cheap: clients poll it.
+    /// Returns the height of the block that contains this transaction, if any. Clients poll it, so it must not block.
     fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError>;
-    /// A mined transaction.
+    /// Returns the committed transaction with this hash, if any.
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError>;
-    /// A mined transaction and its receipt.
+    /// Returns the committed transaction with this hash together with its receipt, if any.
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError>;
-    /// The newest mined transactions that a search wants, as far as its limits allow.
+    /// Returns one page of the committed transactions that match `search`, newest first.
     fn transactions(&self, search: &TransactionQuery, cancel: &Cancel) -> Result<TransactionPage, BackendError>;
-    /// The events that pass, in order, of as many whole blocks as the search's limits allow.
+    /// Returns the logs that match `search` in chain order, for as many whole blocks as its limits allow.
     fn logs(&self, search: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError>;
-    /// The events that pass in one block from a cursor on, and the cursor after them. They are limited like [`LogQuery::limit`], but
-    /// the first is taken whatever its size.
+    /// Returns the matching logs of one block, starting at `from`, and the cursor at which to continue. `results`
+    /// limits them like [`LogQuery::limit`], but the first log is returned whatever its size.
     fn block_logs(
         &self,
         from: LogCursor,
@@ -233,25 +240,28 @@ pub trait GroupBackend: Send + Sync {
         results: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError>;
 
-    /// An account; none when it does not exist. Cheap.
+    /// Returns an account as of `height`, or `None` if it does not exist. Must not block.
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError>;
-    /// A storage slot. Cheap.
+    /// Returns the value of a storage slot as of `height`. Must not block.
     fn storage(&self, address: &Address, slot: &U256, height: u64) -> Result<U256, BackendError>;
-    /// The code of an account, empty without.
+    /// Returns an account's code as of `height`, which is empty if it has none.
     fn code(&self, address: &Address, height: u64) -> Result<Bytes, BackendError>;
-    /// The EIP-1186 proof; [`BackendError::Unsupported`] where the state is no trie.
+    /// Returns the EIP-1186 Merkle proof of an account and its `slots`. Fails with [`BackendError::Unsupported`] if the
+    /// group has no state trie.
     fn proof(&self, address: &Address, slots: &[U256], height: u64) -> Result<AccountProof, BackendError>;
 
-    /// Runs a call on the state after a block, in that block's environment, and forgets its changes.
+    /// Runs a read-only call at the block of `context`, and discards its state changes.
     fn call(&self, request: &CallRequest, context: &CallContext) -> Result<CallOutcome, BackendError>;
-    /// The least gas with which a call succeeds.
+    /// Estimates the lowest gas limit with which a call succeeds.
     fn estimate(&self, request: &CallRequest, context: &CallContext) -> Result<EstimateOutcome, BackendError>;
-    /// The accounts and slots a call touches, and its outcome with that list.
+    /// Returns the accounts and slots that a call accesses, and its outcome with that access list.
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError>;
-    /// Runs blocks of calls after the block of `context`, whose overrides are not used, and forgets their changes.
+    /// Simulates blocks of calls on top of the block of `context`, and discards their state changes. The overrides in
+    /// `context` are ignored.
     fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError>;
 
-    /// Runs a block again and traces its transactions, or only the one with this index. Each trace is beside its transaction's hash.
+    /// Re-executes a block and traces all its transactions, or just the one at index `only`. Returns each trace with
+    /// its transaction's hash.
     fn trace_block(
         &self,
         height: u64,
@@ -259,7 +269,7 @@ pub trait GroupBackend: Send + Sync {
         options: &TraceOptions,
         cancel: &Cancel,
     ) -> Result<Vec<(B256, GethTrace)>, TraceError>;
-    /// Traces what [`Self::call`] runs.
+    /// Runs a read-only call like [`Self::call`], and returns its trace.
     fn trace_call(
         &self,
         request: &CallRequest,
@@ -267,38 +277,41 @@ pub trait GroupBackend: Send + Sync {
         options: &TraceOptions,
     ) -> Result<GethTrace, TraceError>;
 
-    /// Hands raw transactions to the pool, all of one request body at once.
-    /// Answers in the order given, once each is in the pool or refused. A hash promises nothing about inclusion. Clients with different
-    /// numbers take turns.
+    /// Submits encoded transactions to the pool, and returns the hash or the rejection of each, in order. A hash does
+    /// not guarantee inclusion in a block. `client` identifies the submitter, so that the pool can serve clients in
+    /// turn.
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
-    /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
+    /// Returns the pooled transaction with this hash, if any. It is visible as soon as [`Self::submit`] has returned
+    /// the hash. Must not block.
     fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction>;
-    /// The reason, if the pool dropped this transaction lately. Cheap.
+    /// Returns why the pool dropped this transaction, if it did so recently. Must not block.
     fn dropped(&self, _hash: &B256) -> Option<Dropped> {
         None
     }
-    /// The nonce after an account's transactions in the pool, its state nonce without any. Cheap.
+    /// Returns an account's next nonce, taking its pooled transactions into account. Must not block.
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError>;
-    /// How much is in the pool. Cheap.
+    /// Returns the numbers of transactions in the pool. Must not block.
     fn pool_status(&self) -> PoolStatus;
-    /// The pooled transactions of one sender or of all, at most `limit` per list.
+    /// Returns the pooled transactions of one sender, or of all if `None`. Each list has at most `limit` entries.
     fn pool_content(&self, sender: Option<&Address>, limit: usize) -> PoolContent;
 
-    /// Subscribes to future events. A lagging receiver loses the oldest and must read the chain instead.
+    /// Subscribes to notifications of new blocks and pending transactions. A receiver that lags loses the oldest ones,
+    /// and must read the chain instead.
     fn events(&self) -> broadcast::Receiver<GroupEvent>;
 
-    /// The consensus as this node sees it. Cheap.
+    /// Returns the state of the consensus on this node. Must not block.
     fn consensus_status(&self) -> ConsensusStatus;
-    /// The block sync as this node sees it. Cheap.
+    /// Returns the progress of block synchronisation on this node. Must not block.
     fn sync_status(&self) -> SyncStatus;
-    /// The sealers of the next block, ascending. Cheap.
+    /// Returns the sealers of the next block, in ascending order. Must not block.
     fn sealers(&self) -> Vec<NodeId>;
-    /// The observers, ascending. Cheap.
+    /// Returns the observers (non-voting members), in ascending order. Must not block.
     fn observers(&self) -> Vec<NodeId>;
-    /// The connected members of the group, without this node. Cheap.
+    /// Returns the group's members that are connected to this node. Must not block.
     fn group_peers(&self) -> Vec<NodeId>;
-    /// Transactions since block 0. Cheap.
+    /// Returns the total and failed numbers of transactions since block 0. Must not block.
     fn totals(&self) -> Totals;
-    /// The value in force of a system configuration key; none for a key the ledger does not know. Cheap.
+    /// Returns the current value of an on-chain setting such as `tx_gas_limit`, or `None` for an unknown key. Must not
+    /// block.
     fn system_config(&self, key: &str) -> Result<Option<String>, BackendError>;
 }

@@ -1,30 +1,30 @@
-//! Blocks of calls that build on each other (`eth_simulateV1`).
+//! The results of `eth_simulateV1`, which executes a sequence of hypothetical blocks.
 
 use althing_types::Log;
 
 use super::{BlockView, CallOutcome};
 
-/// A block that was simulated.
+/// One block in the result of `eth_simulateV1`, with the outcomes of its calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SimulatedBlock {
     pub view: BlockView,
-    /// One for each transaction.
+    /// The result of each call, in the order of the block's transactions.
     pub calls: Vec<SimulatedCall>,
 }
 
-/// The end of one call.
+/// The outcome, logs and gas of one call in a simulated block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SimulatedCall {
     pub outcome: CallOutcome,
     pub logs: Vec<Log>,
-    /// Its gas before refunds.
+    /// The gas that the call used before refunds.
     pub gas_spent: u64,
 }
 
-/// The blocks of a simulation, or why it has none: the kind of error and its text.
+/// The result of `eth_simulateV1`: the simulated blocks, or an error code with its message.
 pub type SimulationOutcome = Result<Vec<SimulatedBlock>, (SimulationFault, String)>;
 
-/// The kinds of errors, with the codes of ethereum/execution-apis.
+/// An error of `eth_simulateV1`. The discriminants are the JSON-RPC codes from ethereum/execution-apis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SimulationFault {
     Other = -32000,

@@ -1,4 +1,4 @@
-//! Identity, status and events of a node and its groups.
+//! The version, peer, consensus and sync information that the backend provides to RPC handlers.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -8,41 +8,42 @@ use althing_types::{Address, B256, GroupId, NodeId};
 
 use super::Head;
 
-/// Facts of the binary and its chain.
+/// The program's version and build information, and the consortium's chain id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientVersion {
-    /// The version of the software, `0.1.0`.
+    /// The version of the program, such as `0.1.0`.
     pub version: String,
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The end of FISCO's version, by which its SDKs tell the edition: ` gm`, or nothing.
+    /// The suffix of FISCO's version string, from which its SDKs detect the algorithms: ` gm` in the SM edition,
+    /// otherwise empty.
     pub version_suffix: &'static str,
-    /// When it was built; empty when unknown.
+    /// The time at which the program was built, or empty if unknown.
     pub build_time: String,
-    /// On what it was built, `Linux/x86_64/dev`.
+    /// The platform for which the program was built, such as `linux/x86_64`.
     pub build_type: String,
-    /// The branch it was built from; empty when unknown.
+    /// The Git branch from which the program was built, or empty if unknown.
     pub git_branch: String,
-    /// The commit it was built from; empty when unknown.
+    /// The Git commit from which the program was built, or empty if unknown.
     pub git_commit: String,
 }
 
-/// A node on the network.
+/// The identity, address and AMOP topics of a peer or of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerInfo {
-    /// Its identity.
+    /// The node's ID, which is its public key.
     pub node_id: NodeId,
-    /// Its address, none when it is not known.
+    /// The node's network address, if known.
     pub address: Option<SocketAddr>,
-    /// The agency of its certificate (organisation name).
+    /// The node's agency: the organisation name in its certificate.
     pub agency: String,
-    /// The name in its certificate (common name).
+    /// The node's name: the common name in its certificate.
     pub name: String,
-    /// The AMOP topics of its applications.
+    /// The AMOP messaging topics to which the node's applications subscribe.
     pub topics: std::sync::Arc<[String]>,
 }
 
-/// The rules of a group's EVM, as far as `eth_config` tells them.
+/// The properties of a group's EVM that `eth_config` reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fork {
     /// The fork hash of EIP-6122.
@@ -63,72 +64,73 @@ pub struct GroupInfo {
     pub genesis_hash: B256,
     /// The nodeID of this node.
     pub own: NodeId,
-    /// How blocks are agreed on.
+    /// The group's consensus protocol.
     pub consensus: ConsensusKind,
-    /// The schedule of an Aura group.
+    /// The step schedule of an Aura group, or `None` for other protocols.
     pub steps: Option<althing_types::Steps>,
-    /// The commitment scheme of the state root.
+    /// How the state root is computed. Only a trie supports state proofs.
     pub state: StateKind,
-    /// Gas a call may use when it names none.
+    /// The gas limit of a transaction according to the genesis.
     pub gas_limit: u64,
 }
 
-/// The consensus as one node sees it.
+/// The state of the consensus on one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConsensusStatus {
-    /// The view; none in a protocol without.
+    /// The current consensus view (round number), or `None` for Raft, which has no views.
     pub view: Option<u64>,
     /// The leader of the current round.
     pub leader: Option<NodeId>,
-    /// Whether this node gave up on the leader.
+    /// Whether this node considers the leader to have failed.
     pub leader_failed: bool,
     /// The sealers of the next block, ascending.
     pub sealers: Vec<NodeId>,
-    /// How many sealers this node is connected to, without itself.
+    /// The number of other sealers to which this node is connected.
     pub connected: u64,
     pub synthetic_views: SyntheticViews,
 }
 
-/// The numbers that FISCO's methods show as views: seconds since 1970 for a node that works in a group that could make a block, and
-/// otherwise 0 (ADR 0071).
+/// Health indicators that FISCO's methods report in place of real consensus views, because FISCO's monitors expect
+/// views to keep rising (ADR 0071). A value is the time in seconds since 1970 if the node is working and its group can
+/// produce blocks, and otherwise 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyntheticViews {
-    /// This node's, also if it is an observer.
+    /// The value to report as this node's view, even if it is an observer.
     pub own: u64,
-    /// Each sealer's, ascending.
+    /// The value to report as each sealer's view, sorted by nodeID.
     pub sealers: Vec<(NodeId, u64)>,
 }
 
-/// The block sync as one node sees it.
+/// The progress of block synchronisation on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SyncStatus {
     /// Whether the node is joining, catching up or fetching old blocks.
     pub syncing: bool,
-    /// The height sync began at; the head when it is not syncing.
+    /// The height at which the current sync started, or the head's height if none is running.
     pub starting_height: u64,
-    /// The highest of the block that peers have announced, the node's checkpoint and its head.
+    /// The highest known block, from peers' announcements, the node's checkpoint or its own ledger.
     pub highest: Head,
-    /// The latest announcement of each connected peer.
+    /// The chain head that each connected peer last announced.
     pub peers: Vec<PeerHead>,
 }
 
-/// The head that a peer announced.
+/// The newest block that a peer has announced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerHead {
-    /// The peer.
+    /// The peer that announced this block.
     pub node_id: NodeId,
     pub head: Head,
-    /// Its block 0.
+    /// The hash of the peer's block 0.
     pub genesis_hash: B256,
 }
 
-/// Transactions since block 0.
+/// The numbers of transactions in the chain since block 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// All of them.
+    /// The total number of transactions, including failed ones.
     pub transactions: u64,
-    /// Those that failed.
+    /// The number of failed transactions.
     pub failed: u64,
-    /// The block counted up to.
+    /// The height of the last block that the counts include.
     pub height: u64,
 }

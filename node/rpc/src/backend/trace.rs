@@ -1,26 +1,26 @@
-//! Traces: what is asked, and why there is none.
+//! The options and errors of the `debug_trace*` methods.
 
 pub use alloy_rpc_types_trace::geth::{GethDebugTracingOptions, GethTrace};
 
 use super::{BackendError, CallFailure};
 
-/// The tracer and its bound.
+/// The choice of tracer for a `debug_trace*` request, and the size limit of its result.
 #[derive(Clone, Debug)]
 pub struct TraceOptions {
-    /// As the client gave them. The listener sees to `timeout`.
+    /// The tracing options as the client sent them. The RPC server enforces their `timeout`, so the backend need not.
     pub geth: GethDebugTracingOptions,
-    /// Recording ends when the traces of the request take about so many bytes.
+    /// The approximate size limit for all traces of the request, in bytes. Recording stops when it is reached.
     pub bytes_max: usize,
 }
 
-/// Why there is no trace. A transaction or a call that fails has one.
+/// The reason why a trace could not be produced. A transaction or call that fails during execution still has a trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TraceError {
-    /// The options select no tracer, for this reason.
+    /// The options do not select a supported tracer. Holds the reason.
     Tracer(String),
-    /// It takes more than [`TraceOptions::bytes_max`].
+    /// The trace would exceed [`TraceOptions::bytes_max`].
     TooLong,
-    /// The call could not begin.
+    /// The call was rejected before execution started.
     Call(CallFailure),
     Backend(BackendError),
 }

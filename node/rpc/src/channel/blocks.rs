@@ -1,4 +1,5 @@
-//! Block notifications. An SDK takes the `blockLimit` of its transactions from them.
+//! Notifies channel clients of new blocks. FISCO's SDKs derive the `blockLimit` of their transactions from these
+//! heights.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,13 +14,14 @@ use super::link::Link;
 use super::topics::Topics;
 use crate::amop::BLOCKS;
 
-/// The heights that are announced at once at most: the latest ones.
+/// The maximum number of block notifications sent at once. A client that is further behind gets only the newest.
 const HEIGHTS_MAX: u64 = 256;
 
 /// The block subscriptions of one connection.
 pub(super) struct Blocks {
     link: Arc<Link>,
-    /// The groups, each with its height when the client last sent its topics. The task starts with the first one.
+    /// Passes the subscribed groups to the notification task, each with its height when the client last sent its
+    /// topics. `None` until the first subscription starts that task.
     wanted: Option<watch::Sender<Wanted>>,
 }
 
@@ -31,7 +33,8 @@ impl Blocks {
         Self { link, wanted: None }
     }
 
-    /// Announces the blocks of the groups that the topics name, and no others. A group that stays misses no block.
+    /// Replaces the connection's block subscriptions with the groups that `topics` names. A subscription that remains
+    /// misses no block.
     pub(super) fn follow(&mut self, topics: &Topics) {
         let id = |topic: &String| GroupId::try_from(topic.strip_prefix(BLOCKS)?.parse::<u32>().ok()?).ok();
         let height = |id| (id, self.link.session.group_of(id).ok().map(|group| group.head().height));
@@ -75,7 +78,7 @@ async fn run(link: Arc<Link>, mut wanted: watch::Receiver<Wanted>) {
 
 struct Subscription {
     commits: Commits,
-    /// The last height that the client knows of.
+    /// The last height that was announced to the client, or the height at which it subscribed.
     announced: Option<u64>,
 }
 

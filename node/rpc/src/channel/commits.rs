@@ -1,4 +1,5 @@
-//! Follows a group across its stops and starts. It holds the group only for a moment, so that a stopped group's ledger closes.
+//! Lets a channel task wait for a group's new blocks, even across restarts of the group. It keeps no reference to the
+//! group, so that a stopped group's ledger can close.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,9 +10,10 @@ use tokio::sync::watch;
 use crate::backend::GroupBackend;
 use crate::session::Session;
 
-/// The interval at which a group that is not available is asked for again.
+/// The interval at which an unavailable group is looked up again.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
 
+/// Watches one group for new blocks, across restarts of the group.
 pub(super) struct Commits {
     pub(super) id: GroupId,
     signal: Option<watch::Receiver<()>>,
@@ -22,7 +24,8 @@ impl Commits {
         Self { id, signal: None }
     }
 
-    /// The group, if the client may ask it now. [`Self::changed`] reports every block after this call.
+    /// Returns the group if it is running and the client may read it. [`Self::changed`] then wakes for any block
+    /// committed after this call.
     pub(super) fn group(&mut self, session: &Session) -> Option<Arc<dyn GroupBackend>> {
         let group = session.group_of(self.id).ok();
         let commits = |group: &Arc<dyn GroupBackend>| session.context.receipt_waits.commits(&**group);
@@ -30,7 +33,8 @@ impl Commits {
         group
     }
 
-    /// Returns when [`Self::group`] is worth asking again.
+    /// Waits for the next committed block, or for `RETRY` if the group is unavailable. Call [`Self::group`] again
+    /// afterwards.
     pub(super) async fn changed(&mut self) {
         if let Some(signal) = &mut self.signal
             && signal.changed().await.is_ok()

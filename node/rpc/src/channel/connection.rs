@@ -1,4 +1,5 @@
-//! One connection: hands each frame to the part that serves its kind.
+//! Serves one channel connection: reads frames, applies back-pressure, and passes each frame to the handler for its
+//! kind.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,11 +23,13 @@ use crate::limits::permits::Permit;
 use crate::metrics::ChannelFault;
 use crate::session::Session;
 
-/// The interval of the node's own heartbeats while it reads nothing. An SDK disconnects after 10 s without a frame.
+/// The interval at which the node sends unsolicited heartbeats while it has paused reading. An SDK disconnects after 10
+/// s without a frame.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
-/// java-sdk registers its callback only after it has sent the handshake. If the answer is there first, it never uses the connection.
+/// The delay before the handshake response to FISCO's Java SDK. That SDK registers its callback only after sending, and
+/// never uses the connection if the response arrives first.
 const HANDSHAKE_PAUSE: Duration = Duration::from_millis(50);
-/// A request counts once more as in flight for so many bytes.
+/// For each multiple of this size, a request takes one more of its connection's in-flight slots.
 const REQUEST_BYTES: usize = 1 << 10;
 
 /// Serves frames until the connection ends.
@@ -56,9 +59,9 @@ struct Connection {
     filters: Filters,
     blocks: Blocks,
     messages: Messages,
-    /// As the client last sent them.
+    /// The topic list that the client sent last.
     topics: Topics,
-    /// Whether AMOP has those topics. It has none of a client that all groups refuse.
+    /// Whether `topics` is registered with the AMOP broker. It is not if all groups refuse this client.
     is_subscriber: bool,
 }
 
@@ -125,7 +128,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Replaces the connection's topics. Every change comes through here, the empty set at the connection's end too.
+    /// Replaces the connection's topics, for both block notifications and AMOP. It is also called with an empty set
+    /// when the connection closes.
     fn set_topics(&mut self, topics: Topics) {
         self.blocks.follow(&topics);
         self.topics = topics;
@@ -144,7 +148,8 @@ impl Connection {
         self.link.push_ahead(Frame::new(kind::HEARTBEAT, seq, body));
     }
 
-    /// Waits until the client may be given another answer. Its heartbeats lie unread behind its requests meanwhile, so the node sends its own.
+    /// Waits until the connection has free in-flight slots for a request of `bytes` bytes, and room for its response.
+    /// The client's heartbeats are not read in the meantime, so the node sends its own.
     async fn admit(&self, bytes: usize, memory: Vec<Permit>) -> InFlight {
         let session = &self.link.session;
         // The rest of a long frame is charged to `memory`.

@@ -1,4 +1,5 @@
-//! Event filters: first the history, then each new block, a page at a time and only as fast as the client reads.
+//! Event filters of the channel protocol. A filter pushes the matching logs of past blocks and then those of each new
+//! block, one page at a time and only as fast as the client reads.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ use crate::limits::permits::Permit;
 use crate::session::{Session, json};
 use crate::types::{Quantity, check_shape};
 
-/// FISCO's results.
+/// FISCO's result codes for event filters.
 mod code {
     pub(super) const SUCCESS: i32 = 0;
     pub(super) const FINISHED: i32 = 1;
@@ -37,17 +38,18 @@ mod code {
 
 const FILTER_ID_BYTES_MAX: usize = 128;
 const TOPICS_MAX: usize = 4;
-/// Events of one page, counted like [`Limits::log_results`].
+/// The maximum number of logs in one pushed frame, weighted as for [`Limits::log_results`].
 const PAGE_RESULTS: usize = 500;
-/// Reads of one page, counted like [`Limits::log_work`].
+/// The maximum number of database reads for one page of logs, weighted as for [`Limits::log_work`].
 const PAGE_WORK: u64 = 10_000;
-/// A filter that is more blocks behind is a search, and does not compete with the reads of receipts and new blocks.
+/// The lag in blocks from which a filter counts as a historical search. It then uses computation permits, so that it
+/// does not delay reads of receipts and new blocks.
 const LIVE_BLOCKS: u64 = 16;
 
-/// FISCO's result, and a text that its SDKs ignore but log.
+/// The rejection of a filter request: FISCO's result code, and a message that its SDKs only log.
 type Refusal = (i32, String);
 
-/// The filters of one connection, by their ids.
+/// The running event filters of one connection, by filter id.
 pub(super) struct Filters {
     link: Arc<Link>,
     running: HashMap<String, AbortOnDropHandle<Option<()>>>,
@@ -61,7 +63,8 @@ impl Filters {
         }
     }
 
-    /// Starts a filter, in the place of one with the same id.
+    /// Handles a frame that registers an event filter, and sends the response. The filter replaces any with the same
+    /// id.
     pub(super) fn register(&mut self, frame: &Frame) {
         match self.accept(&frame.body) {
             Ok(filter) => {
@@ -143,7 +146,7 @@ impl Filters {
     }
 }
 
-/// The JSON after the empty topic.
+/// Parses the JSON in the body of a filter frame, skipping the empty topic that precedes it.
 fn decode<T: serde::de::DeserializeOwned>(body: &[u8], limits: &Limits) -> Result<T, Refusal> {
     let invalid = |why: String| (code::INVALID_PARAMS, shortened(&why, 200));
     let text = split_topic(body).and_then(|(_, content)| std::str::from_utf8(content).ok());
@@ -187,11 +190,11 @@ enum Empty {
     Empty,
 }
 
-/// A valid request for a filter.
+/// A validated request to register an event filter.
 pub(super) struct Registration {
     id: String,
     group: GroupId,
-    /// None for the latest block.
+    /// The first block to search, or `None` for the latest block.
     from: Option<u64>,
     to: u64,
     filter: LogFilter,
@@ -218,7 +221,7 @@ impl Registration {
             );
             return Err((code::INVALID_PARAMS, message));
         }
-        // Unlike Ethereum's, an open position also matches an event that has no topic there.
+        // Unlike in Ethereum, a wildcard position also matches a log that has no topic there.
         while topics.pop_if(|position| position.is_empty()).is_some() {}
         let Decimal(number) = asked.group;
         let group = asked.group.group();
@@ -249,7 +252,8 @@ impl Drop for Filter {
 }
 
 impl Filter {
-    /// java-sdk ignores a pushed error. So a filter outlasts a group that stops or cannot be read, and goes on where it was.
+    /// Pushes matching logs to the client until the filter's last block. If the group stops or cannot be read, it
+    /// retries from the same position, because FISCO's Java SDK ignores pushed errors.
     async fn run(self) {
         let session = &self.link.session;
         let mut commits = Commits::of(self.asked.group);
@@ -271,7 +275,8 @@ impl Filter {
             let asked = Arc::clone(&self.asked);
             let read = blocking::run(session, pool, move |session, cancel| {
                 let (page, after) = read_page(session, &asked, from, head.min(asked.to), &cancel)?;
-                // Charged under the permit, so that the filter which gets it next sees the backlog.
+                // The page is queued while the permit is held, so that the next filter to get the permit sees it in the
+                // backlog.
                 page.into_iter().for_each(|page| link.push(page));
                 Ok(after)
             });
@@ -299,7 +304,7 @@ struct Page<'a> {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct LogObject<'a> {
-    /// In decimal.
+    /// The block's height, as a decimal string.
     block_number: String,
     block_hash: B256,
     address: Address,
@@ -307,11 +312,12 @@ struct LogObject<'a> {
     topics: &'a [B256],
     transaction_hash: B256,
     transaction_index: Quantity,
-    /// Within its transaction.
+    /// The log's index within its transaction (not within the block, as in Ethereum).
     log_index: Quantity,
 }
 
-/// The frame of the next events up to block `last`, if there are any, and the cursor after them.
+/// Reads the next page of matching logs, from the cursor `from` up to block `last`. Returns the frame to push, if any
+/// log matched, and the cursor at which to continue.
 fn read_page(
     session: &Session,
     asked: &Registration,

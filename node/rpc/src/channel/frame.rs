@@ -1,14 +1,15 @@
-//! Frames: `length u32 | kind u16 | seq, 32 bytes | result i32 | body`, big-endian. The length includes the header.
+//! The frame format of the channel protocol: `length u32 | kind u16 | seq, 32 bytes | result i32 | body`, big-endian.
+//! The length includes the header, and `seq` matches a response to its request.
 
 use bytes::{Buf, BufMut, Bytes};
 
 pub(crate) use crate::amop::{Seq, split_topic, with_topic};
 
 pub(crate) const HEADER_BYTES: usize = 42;
-/// FISCO's limit. A greater length shows that the bytes are no frames.
+/// The maximum frame length, as in FISCO. A greater length is treated as a corrupt stream.
 const FRAME_BYTES_MAX: usize = 100 << 20;
 
-/// The kinds of frames.
+/// The values of a channel frame's `kind` field.
 pub(crate) mod kind {
     pub(crate) const RPC: u16 = 0x12;
     pub(crate) const HEARTBEAT: u16 = 0x13;
@@ -27,9 +28,10 @@ pub(crate) mod kind {
     pub(crate) const EVENTS: u16 = 0x1002;
 }
 
-/// The seq of a frame that answers no request.
+/// The request id (seq) of a frame that the node sends unsolicited.
 pub(crate) const NO_SEQ: Seq = [b'0'; 32];
 
+/// The decoded header of a channel frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) kind: u16,
@@ -38,6 +40,7 @@ pub(crate) struct Header {
     pub(crate) body_bytes: usize,
 }
 
+/// The error for a frame header whose length is out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a frame announces {0} bytes; {HEADER_BYTES} to {FRAME_BYTES_MAX} are accepted")]
 pub(crate) struct BadLength(usize);
@@ -68,17 +71,18 @@ impl Header {
     }
 }
 
+/// One message of the channel protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(crate) kind: u16,
     pub(crate) seq: Seq,
-    /// Zero, or an error of the channel itself.
+    /// The result code: 0, or an error of the channel protocol itself. JSON-RPC errors are in the body.
     pub(crate) result: i32,
     pub(crate) body: Bytes,
 }
 
 impl Frame {
-    /// A frame with the result 0.
+    /// Creates a frame with the result code 0 (success).
     pub(crate) fn new(kind: u16, seq: Seq, body: impl Into<Bytes>) -> Self {
         Self {
             kind,
@@ -88,12 +92,12 @@ impl Frame {
         }
     }
 
-    /// A frame whose body is this JSON.
+    /// Creates a frame with a JSON body.
     pub(crate) fn json(kind: u16, seq: Seq, json: Box<serde_json::value::RawValue>) -> Self {
         Self::new(kind, seq, String::from(Box::<str>::from(json)))
     }
 
-    /// Its length on the wire.
+    /// Returns the encoded length of the frame, including its header.
     pub(crate) fn bytes(&self) -> usize {
         HEADER_BYTES + self.body.len()
     }

@@ -1,4 +1,4 @@
-//! The version of a connection, and the texts that depend on it.
+//! Negotiates the version of the channel protocol, and formats the messages that depend on it.
 
 use althing_types::GroupId;
 use serde::Deserialize;
@@ -17,11 +17,11 @@ pub(super) enum HandshakeError {
     Versions { least: u32, most: u32 },
 }
 
-/// The result of a handshake.
+/// The protocol version and client quirks of a channel connection, as determined by its handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dialect {
     pub(crate) version: u32,
-    /// Whether the client is java-sdk, which handles frames on several threads and so out of order.
+    /// Whether the client is FISCO's Java SDK, which handles frames on several threads and so out of order.
     pub(crate) reorders: bool,
 }
 
@@ -35,13 +35,13 @@ struct Offer {
 }
 
 impl Dialect {
-    /// Of a client that sends no handshake.
+    /// Protocol version 1, which applies until the client sends a handshake.
     pub(super) const FIRST: Self = Self {
         version: 1,
         reorders: false,
     };
 
-    /// The highest version that both sides support.
+    /// Parses a client's handshake, and selects the highest protocol version that both sides support.
     pub(super) fn negotiate(body: &[u8]) -> Result<Self, HandshakeError> {
         let offer: Offer = serde_json::from_slice(body).map_err(HandshakeError::Malformed)?;
         let least = offer.minimum_support;
@@ -54,7 +54,7 @@ impl Dialect {
         Ok(Self { version, reorders })
     }
 
-    /// The answer to the handshake.
+    /// Returns the JSON body of the handshake response.
     pub(super) fn answer(self) -> String {
         json!({"protocol": self.version, "nodeVersion": FISCO_VERSION}).to_string()
     }
@@ -74,7 +74,8 @@ impl Dialect {
         }
     }
 
-    /// Whether the pool's refusal is a receipt, and not a JSON-RPC error.
+    /// Returns whether this protocol version reports a rejected transaction with a pushed receipt, rather than a
+    /// JSON-RPC error.
     pub(super) const fn refuses_by_receipt(self) -> bool {
         self.version >= 3
     }

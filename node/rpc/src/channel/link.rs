@@ -1,4 +1,5 @@
-//! The handle by which any task sends frames to one connection, and the writer behind it.
+//! The sending side of a channel connection. Any task can queue frames through a `Link`, and the `Outbox` writes them
+//! in order of priority: heartbeats, ordinary frames, then AMOP messages.
 
 use std::io;
 use std::sync::Arc;
@@ -15,12 +16,14 @@ use super::handshake::Dialect;
 use crate::limits::flow_control::FlowControlled;
 use crate::session::Session;
 
-/// Frames that may wait ahead of the queue. More are dropped: their client reads nothing.
+/// The capacity of the priority queue for heartbeats. Further frames are dropped, since the client is evidently not
+/// reading.
 const AHEAD_MAX: usize = 16;
-/// Frames are joined into one write up to this length, which is a TLS record's.
+/// The size up to which queued frames are combined into one write. It is the size of a TLS record.
 const WRITE_BYTES: usize = 16 << 10;
 
-/// Keeps the kernel from taking megabytes that it cannot send yet. No answer could overtake those.
+/// Limits the unsent data in the socket's kernel buffer, on Linux. Otherwise an urgent frame could be stuck behind
+/// megabytes that were already written.
 pub(super) fn limit_unsent(stream: &TcpStream) {
     #[cfg(target_os = "linux")]
     if let Err(error) = socket2::SockRef::from(stream).set_tcp_notsent_lowat(128 << 10) {
@@ -28,9 +31,9 @@ pub(super) fn limit_unsent(stream: &TcpStream) {
     }
 }
 
-/// One connection, for those who send to it.
+/// A shared handle for sending frames to one channel connection.
 pub(crate) struct Link {
-    /// Its client, its number and its backlog.
+    /// The connection's session, with the client's identity and its backlog of unread responses.
     pub(crate) session: Arc<Session>,
     /// Cancelled when the connection has ended.
     pub(crate) ended: CancellationToken,
@@ -76,21 +79,21 @@ impl Link {
         *self.dialect.lock() = dialect;
     }
 
-    /// Queues a frame and charges it to the client's backlog. The queue has no bound of its own: ask `session.flow.unread` for capacity
-    /// before producing a frame.
+    /// Queues a frame and adds it to the client's backlog of unread bytes. The queue is unbounded, so callers must
+    /// check `session.flow.unread` for capacity before they produce a frame.
     pub(crate) fn push(&self, frame: Frame) {
         self.session.flow.unread.add(frame.body.len());
         self.push_charged(frame);
     }
 
-    /// As `push`, for a body that the dispatcher has charged.
+    /// Queues a frame whose body the dispatcher has already added to the client's backlog of unread bytes.
     pub(super) fn push_charged(&self, frame: Frame) {
         self.session.flow.unread.add(HEADER_BYTES);
-        // It fails after the connection's end, and the backlog is then released as a whole.
+        // Sending fails only after the connection has closed, which releases the whole backlog.
         let _ = self.queue.send(frame);
     }
 
-    /// Sends a short frame before all that are queued.
+    /// Queues a short frame ahead of all others, or drops it if the priority queue is full.
     pub(super) fn push_ahead(&self, frame: Frame) {
         if let Ok(place) = self.ahead.try_reserve() {
             self.session.flow.unread.add(frame.bytes());
@@ -98,13 +101,14 @@ impl Link {
         }
     }
 
-    /// Queues an AMOP message behind all other frames. False if the client has too many of them unread.
+    /// Queues an AMOP message at the lowest priority. Returns false if the client has too many unread messages or has
+    /// disconnected.
     pub(super) fn push_message(&self, frame: Frame) -> bool {
         let is_answer = frame.kind == kind::AMOP_ANSWER;
         self.session.flow.unread.add_message(frame.bytes(), is_answer) && self.messages.send(frame).is_ok()
     }
 
-    /// Runs a task that ends with the connection at the latest.
+    /// Spawns a task that is cancelled when the connection closes.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) -> tokio::task::JoinHandle<Option<()>> {
         tokio::spawn(self.ended.clone().run_until_cancelled_owned(task))
     }

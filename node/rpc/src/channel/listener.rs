@@ -1,4 +1,5 @@
-//! The channel's port: from a socket to the session of a known client.
+//! Accepts connections on the channel port: performs the TLS handshake, authenticates the client and creates its
+//! session.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -18,15 +19,16 @@ use crate::limits::permits::ClientId;
 use crate::metrics::ConnectionRefusal;
 use crate::session::{ListenerContext, Session};
 
-/// The port for FISCO's channel protocol.
+/// The settings of the listener for FISCO's SDK protocol, the channel.
 #[derive(Clone, Debug)]
 pub struct ChannelConfig {
     /// The address to listen on; port 0 takes a free one.
     pub listen: SocketAddr,
-    /// Its TLS. A client is served only if [`ListenerTls::client`] knows it.
+    /// The listener's TLS. A client is served only if [`ListenerTls::client`] accepts its certificate.
     pub tls: Arc<dyn ListenerTls>,
 }
 
+/// The channel port's address and TLS settings, and its connected clients.
 #[derive(Debug)]
 pub(crate) struct ChannelListener {
     pub(crate) local_addr: SocketAddr,
@@ -43,12 +45,13 @@ impl ChannelListener {
         }
     }
 
+    /// Disconnects the channel clients whose certificates are no longer accepted, and returns the reasons. See
     /// [`LiveClients::recheck`].
     pub(crate) fn recheck_clients(&self) -> Vec<String> {
         self.clients.recheck(&*self.tls)
     }
 
-    /// Serves one connection to its end.
+    /// Authenticates an accepted socket, and serves it until it closes or the server shuts down.
     pub(crate) async fn serve(
         &self,
         context: Arc<ListenerContext>,

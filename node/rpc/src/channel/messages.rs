@@ -1,4 +1,4 @@
-//! The frames of AMOP, to and from the node's router (spec/amop.md).
+//! Translates between channel frames and the messages of the node's AMOP router (spec/amop.md).
 
 use std::sync::Arc;
 
@@ -11,12 +11,14 @@ use super::link::Link;
 use super::topics::Topics;
 use crate::amop::{Application, FromApplication, ToApplication, code};
 
-/// A verdict has a topic and the name of a subscriber.
+/// The maximum size of a publisher's report on a challenge, which holds little more than a topic and a subscriber's
+/// name.
 const VERDICT_BYTES_MAX: usize = 2 << 10;
-/// An answer with no more than a topic.
+/// The size up to which an AMOP answer is sent with the ordinary responses, bypassing the AMOP queue. An answer with
+/// only a topic always fits.
 const SHORT_ANSWER_BYTES: usize = 255;
 
-/// One connection's part in AMOP, which ends when this is dropped.
+/// Connects one channel connection to the AMOP broker, until this value is dropped.
 pub(super) struct Messages {
     link: Arc<Link>,
     application: Application,
@@ -54,7 +56,7 @@ impl Messages {
             kind::AMOP_MULTICAST => Some(FromApplication::Multicast { seq, body }),
             kind::AMOP_ANSWER => Some(FromApplication::Answer { seq, result, body }),
             kind::AMOP_VERDICT => parse_verdict(&body),
-            // The acknowledgement of a check. Only its verdict matters.
+            // This only acknowledges a request to challenge a subscriber. The result follows in a verdict frame.
             _ => None,
         };
         if let Some(message) = message {
@@ -62,7 +64,8 @@ impl Messages {
         }
     }
 
-    /// Reports a frame whose body the node had no room for.
+    /// Handles an AMOP frame whose body was discarded for its size, by sending a refusal to the party that waits for
+    /// the answer.
     pub(super) fn refuse(&self, header: Header) {
         let refusal = refusal(header.seq);
         match header.kind {
@@ -96,10 +99,11 @@ pub(super) fn parse_verdict(body: &[u8]) -> Option<FromApplication> {
     })
 }
 
-/// False if the connection has too many messages unread.
+/// Queues an AMOP message for a connection. Returns false if the client has too many unread messages, or is no longer
+/// authorised.
 fn push(link: &Link, message: ToApplication) -> bool {
     match &message {
-        // One for each of its own requests, which were read only while it had room.
+        // These are bounded: each answers one of the client's requests, which are read only while its backlog has room.
         ToApplication::Answer { body, .. } if body.len() <= SHORT_ANSWER_BYTES => {
             link.push(frame(message));
             true

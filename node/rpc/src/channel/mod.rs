@@ -1,4 +1,5 @@
-//! FISCO's channel protocol: frames over TLS with client certificates, as its SDKs use it (spec/channel.md).
+//! The *channel*, the protocol of FISCO's SDKs: binary frames over TLS with client certificates (spec/channel.md). It
+//! carries JSON-RPC, pushed receipts, block notifications, event filters and AMOP messages.
 //!
 //! ```text
 //! TLS ─▶ reader ─▶ connection ─┬─ heartbeat, handshake ──────────────────────────────┐
@@ -9,7 +10,7 @@
 //!                              └─ events: filters ───────────────────────────────────┘
 //! ```
 //!
-//! A group is reached through `Session::group_of` only, which is asked again before each push.
+//! A group is accessed only through `Session::group_of`, which checks the client's permissions again before each push.
 
 mod blocks;
 mod commits;
@@ -28,7 +29,7 @@ mod transactions;
 pub use listener::ChannelConfig;
 pub(crate) use listener::ChannelListener;
 
-/// Decodes the frames in `data`, each body as every kind.
+/// Fuzzing entry point: splits `data` into channel frames, and runs every body parser on each.
 #[cfg(feature = "fuzzing")]
 pub(crate) fn decode_all(mut data: &[u8]) {
     let limits = crate::Limits::default();

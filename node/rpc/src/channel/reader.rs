@@ -1,4 +1,5 @@
-//! Reads whole frames. Memory grows with the bytes that arrive, and is charged to the client like that of HTTP bodies.
+//! Reads complete channel frames. Buffers grow only as bytes arrive, and count towards the same per-client memory limit
+//! as HTTP bodies.
 
 use std::io;
 
@@ -14,23 +15,26 @@ use crate::limits::decode_queue::DecodeQueue;
 use crate::limits::permits::Permit;
 use crate::metrics::ChannelFault;
 
-/// Why a connection ends.
+/// The reason why a channel connection was closed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum End {
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The node ends it; the text is for the log.
+    /// The node closed the connection. The string is a description for the log.
     #[error("{1}")]
     Fault(ChannelFault, String),
 }
 
+/// The result of reading one channel frame.
 pub(super) enum Arrival {
-    /// A frame with the permits for its memory.
+    /// A complete frame, with the permits that account for its memory.
     Whole(Frame, Vec<Permit>),
-    /// The body was read and not kept. The connection goes on, because an SDK needs 20 s to connect again.
+    /// A frame whose body was skipped because of a size or memory limit. The connection stays open, because an SDK
+    /// takes 20 s to reconnect.
     Discarded(Header, RpcError),
 }
 
+/// Reads frames from one channel connection, enforcing its timeouts and size limits.
 pub(super) struct Reader<'a, S> {
     stream: S,
     link: &'a Link,
@@ -43,7 +47,8 @@ impl<'a, S: AsyncRead + Unpin> Reader<'a, S> {
         Self { stream, link, turns }
     }
 
-    /// The next frame, once it is the client's turn to have one decoded.
+    /// Reads the next frame, and waits for the client's turn to have it decoded. Fails on an I/O error, a timeout or an
+    /// invalid length.
     pub(super) async fn next(&mut self) -> Result<Arrival, End> {
         let limits = self.link.session.limits();
         let mut idle_since = Instant::now();

@@ -1,4 +1,5 @@
-//! JSON-RPC in frames. The dispatcher answers as on the other transports; only a transaction takes its own way, for its receipt.
+//! Handles JSON-RPC requests that arrive in channel frames. They use the same dispatcher as HTTP, except for single
+//! transactions, whose receipts are pushed to the client later.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -19,15 +20,16 @@ use crate::error::RpcError;
 use crate::http::body::check_commas;
 use crate::limits::Limits;
 
-/// The requests of one connection.
+/// The handler for the JSON-RPC frames of one channel connection.
 pub(super) struct Requests {
     link: Arc<Link>,
     transactions: Transactions,
 }
 
-/// A request, or the id and the error of its answer.
+/// A parsed JSON-RPC request, or the id and error with which to reject a malformed one.
 type Entry = Result<Request<'static>, (Id<'static>, ErrorObjectOwned)>;
 
+/// The parsed body of a JSON-RPC frame.
 pub(super) enum Parsed {
     Single(Entry),
     Batch(Vec<Entry>),
@@ -41,7 +43,8 @@ impl Requests {
         }
     }
 
-    /// Begins to answer a frame.
+    /// Parses a JSON-RPC frame and starts to handle it in the background. `in_flight` is held until the response is
+    /// queued.
     pub(super) fn answer(&mut self, frame: &Frame, in_flight: InFlight) {
         let link = Arc::clone(&self.link);
         let seq = frame.seq;
@@ -74,12 +77,12 @@ impl Requests {
     }
 }
 
-/// The answer to a request whose id is not known.
+/// Creates a frame with a JSON-RPC error and a null id, for a request that was not parsed.
 pub(super) fn refusal(seq: Seq, error: RpcError) -> Frame {
     Frame::json(kind::RPC, seq, MethodResponse::error(Id::Null, error).into_json())
 }
 
-/// Reads a request or a batch. Every frame is answered, so a request needs an id.
+/// Parses a JSON-RPC request or batch. Notifications are rejected, because every frame must get a response.
 pub(super) fn parse(body: &[u8], limits: &Limits) -> Parsed {
     if !body.trim_ascii_start().starts_with(b"[") {
         return Parsed::Single(entry(body));

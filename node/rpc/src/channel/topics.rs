@@ -1,4 +1,5 @@
-//! The topics that a connection subscribes to. Each frame replaces the whole set, and has no answer.
+//! Parses the list of topics to which a channel connection subscribes. Each such frame replaces the whole set, and gets
+//! no response.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +10,11 @@ use crate::metrics::ChannelFault;
 pub(crate) type Topics = BTreeSet<String>;
 
 const TOPICS_MAX: usize = 1024;
-/// Bytes of the whole list, as JSON.
+/// The maximum size of a connection's topic list, in bytes of JSON.
 const LIST_BYTES_MAX: usize = 64 << 10;
 
-/// Reads a JSON array of texts. The protocol has no refusal for it, so a bad one ends the connection.
+/// Parses a JSON array of topic names. The protocol has no error response for this frame, so an invalid or oversized
+/// list closes the connection.
 pub(super) fn parse(body: &[u8]) -> Result<Topics, End> {
     let oversized = || {
         let limits = format!("{TOPICS_MAX} topics of {TOPIC_BYTES_MAX} bytes, {LIST_BYTES_MAX} bytes in all");

@@ -1,7 +1,9 @@
-//! A transaction's way: into the pool, its hash as the answer, and later its receipt in a frame with the same seq. An SDK never polls.
+//! Submits transactions from channel clients and pushes their receipts. The client gets the hash as the response, and
+//! later the receipt in a frame with the same request id (seq). SDKs never poll.
 //!
-//! java-sdk takes the first frame with a request's seq that one of its threads handles for the answer, whatever its kind. A receipt that
-//! overtakes the hash is therefore lost. So that SDK gets the hash twice, and the receipt after a pause (ADR 0069).
+//! FISCO's Java SDK handles frames on several threads, and treats the first one with a request's seq as the response,
+//! whatever its kind. A receipt that overtakes the hash would be lost. That SDK therefore gets the hash twice, and the
+//! receipt only after a pause (ADR 0069).
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -23,25 +25,27 @@ use crate::fisco::{self, Submitted};
 use crate::limits::permits::Permit;
 use crate::session::{Answer, Call, Session, json};
 
-/// The methods whose receipt is pushed.
+/// The RPC methods that submit a transaction and cause its receipt to be pushed.
 const METHODS: [&str; 2] = ["sendRawTransaction", WITH_PROOFS];
 const WITH_PROOFS: &str = "sendRawTransactionAndGetProof";
-/// The time between the two hashes, and the least between the second one and the receipt.
+/// The delay before a transaction's hash is sent to the Java SDK a second time, and the minimum further delay before
+/// its receipt. It keeps that SDK from handling the receipt first.
 const PAUSE: Duration = Duration::from_millis(20);
-/// Transactions that enter the pool in one call at most.
+/// The maximum number of transactions that are submitted to the pool, or whose receipts are read, in one step.
 const BATCH_MAX: usize = 256;
-/// Transactions of one connection and group that wait for their receipts, about as many as a pool holds. Further ones wait to be submitted.
+/// The maximum number of outstanding receipts per connection and group, about the capacity of a pool. Further
+/// transactions wait before they are submitted.
 const WAITING_MAX: usize = 150_000;
-/// No further receipt is read under one permit after so many bytes.
+/// The bytes of receipts after which a read stops and releases its permit.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// A request's share of its connection and its memory, held until it is answered.
+/// The in-flight slots and memory permits that a request holds until it is answered.
 pub(super) type InFlight = (Option<OwnedSemaphorePermit>, Vec<Permit>);
 
-/// The transactions of one connection: a task for each group that it has sent to.
+/// Submits the transactions of one channel connection, with one background task per group.
 pub(super) struct Transactions {
     link: Arc<Link>,
-    /// Bounded by the requests in flight.
+    /// The queue to each group's submission task. The connection's limit on in-flight requests bounds its length.
     queues: HashMap<GroupId, mpsc::UnboundedSender<Box<Submission>>>,
 }
 
@@ -51,7 +55,7 @@ struct Submission {
     _in_flight: InFlight,
 }
 
-/// A request that waits for its answer.
+/// A request to submit a transaction that has not been answered yet.
 struct Asked {
     seq: Seq,
     method: &'static str,
@@ -60,7 +64,7 @@ struct Asked {
 }
 
 impl Asked {
-    /// Sends the answer, and returns its frame.
+    /// Sends the JSON-RPC response and records its metrics. Returns the frame, so that it can be sent again.
     fn answer(self, link: &Link, answer: Answer) -> Frame {
         observe(&link.session, self.method, &answer, self.arrived.elapsed());
         let response = response(self.request, answer, link.session.limits().response_bytes as usize);
@@ -78,12 +82,13 @@ impl Transactions {
         }
     }
 
-    /// The request's method, if it sends a transaction.
+    /// Returns the request's method name if that method submits a transaction.
     pub(super) fn method(request: &Request<'_>) -> Option<&'static str> {
         METHODS.into_iter().find(|name| *name == request.method)
     }
 
-    /// Queues the transaction of a request. Those of one group enter the pool in the order of their arrival.
+    /// Authorises a request and queues its transaction for the pool, or responds with an error. Transactions for one
+    /// group enter the pool in order of arrival.
     pub(super) fn submit(
         &mut self,
         seq: Seq,
@@ -121,24 +126,26 @@ impl Transactions {
     }
 }
 
-/// A transaction whose receipt is owed.
+/// A submitted transaction whose receipt has yet to be pushed, with the id of the request that sent it.
 type Owed = (Seq, Submitted);
 
-/// The transactions of one call of the pool, until their receipts may follow their hashes.
+/// A batch of submitted transactions whose receipts are held back, so that they cannot overtake the responses with
+/// their hashes.
 struct Paused {
     until: Instant,
-    /// The answers that are sent again first.
+    /// The responses to send a second time before the receipts, as a workaround for FISCO's Java SDK.
     repeats: Vec<Frame>,
     owed: Vec<Owed>,
 }
 
-/// The receipts that one connection is owed by one group. They pass through the three lists in order.
+/// The task that submits one connection's transactions to one group and pushes their receipts. A transaction moves from
+/// `paused` through `pooled` to `decided`.
 struct Receipts {
     link: Arc<Link>,
     commits: Commits,
     paused: VecDeque<Paused>,
     pooled: Vec<Owed>,
-    /// Refused, committed or dropped.
+    /// The transactions that were rejected, committed or dropped, whose receipts are ready to be pushed.
     decided: VecDeque<Owed>,
 }
 
@@ -235,7 +242,8 @@ impl Receipts {
         Ok((group, results))
     }
 
-    /// Moves on the transactions whose pause is over.
+    /// Processes the batches whose pause has elapsed: repeats their responses and pauses again if needed, and otherwise
+    /// starts to wait for their receipts.
     fn resume(&mut self) {
         let now = Instant::now();
         while let Some(mut paused) = self.paused.pop_front_if(|paused| paused.until <= now) {
@@ -250,7 +258,8 @@ impl Receipts {
         }
     }
 
-    /// A stopped group saves its pool, so without the group the transactions go on waiting.
+    /// Puts each transaction into `decided` if its outcome is known, and otherwise into `pooled`. If `group` is `None`,
+    /// all keep waiting, because a stopped group saves its pool.
     fn sort(&mut self, group: Option<&dyn GroupBackend>, owed: Vec<Owed>) {
         for owed in owed {
             if group.is_some_and(|group| owed.1.is_decided(group)) {
@@ -261,7 +270,7 @@ impl Receipts {
         }
     }
 
-    /// Pushes the receipts of the first decided transactions. False if the group cannot be read now.
+    /// Pushes the next page of receipts that are ready. Returns false if the group cannot be read at the moment.
     async fn push_page(&mut self) -> bool {
         let session = &self.link.session;
         let id = self.commits.id;
@@ -276,7 +285,7 @@ impl Receipts {
     }
 }
 
-/// The frames of the first transactions, at least one.
+/// Builds receipt frames for the transactions in `page`, in order, and stops once they reach `PAGE_BYTES`.
 fn read_page(session: &Session, group: &dyn GroupBackend, page: &[Owed]) -> Vec<Frame> {
     let mut frames = Vec::new();
     let mut bytes = 0;

@@ -1,4 +1,4 @@
-//! Blocks.
+//! The Ethereum methods that read blocks, headers and the receipts of a block.
 
 use crate::backend::{BlockView, GroupBackend};
 use crate::error::RpcError;
@@ -6,7 +6,7 @@ use crate::eth::objects::{BlockObject, HeaderObject, ReceiptObject};
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity};
 
-/// The block that a parameter names; none when this chain has no such block.
+/// Returns the block that the first parameter selects, or `None` if the chain has no such block.
 pub(super) fn requested_block(call: &Call<'_>, group: &dyn GroupBackend) -> Result<Option<BlockView>, RpcError> {
     let selector: BlockSelector = call.arguments.required(0, "block")?;
     match selector.find(group)? {
@@ -15,12 +15,12 @@ pub(super) fn requested_block(call: &Call<'_>, group: &dyn GroupBackend) -> Resu
     }
 }
 
-/// `eth_blockNumber`.
+/// Handles `eth_blockNumber`: returns the height of the newest block.
 pub(super) fn number(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(call.group()?.head().height))
 }
 
-/// `eth_getBlockByNumber`, `eth_getBlockByHash`.
+/// Handles `eth_getBlockByNumber` and `eth_getBlockByHash`. An unknown block gives null.
 pub(super) fn by_selector(call: &Call<'_>) -> Answer {
     let full = call.arguments.optional(1, "full transactions")?.unwrap_or(false);
     let group = call.group()?;
@@ -29,7 +29,7 @@ pub(super) fn by_selector(call: &Call<'_>) -> Answer {
     call.answer(&view.as_ref().map(|view| BlockObject::new(view, full, steps)))
 }
 
-/// `eth_getHeaderByNumber`, `eth_getHeaderByHash`, as in go-ethereum.
+/// Handles go-ethereum's `eth_getHeaderByNumber` and `eth_getHeaderByHash`. An unknown block gives null.
 pub(super) fn header(call: &Call<'_>) -> Answer {
     let (group, selector): (_, BlockSelector) = (call.group()?, call.arguments.required(0, "block")?);
     let view = selector.find(&*group)?.map(|height| group.header(height)).transpose()?;
@@ -39,27 +39,29 @@ pub(super) fn header(call: &Call<'_>) -> Answer {
     call.answer(&view.map(|it| HeaderObject::new(it.hash, &it.header).with_step(steps, it.section.unix_ms)))
 }
 
-/// `eth_getBlockTransactionCountByNumber`, `eth_getBlockTransactionCountByHash`.
+/// Handles `eth_getBlockTransactionCountByNumber` and `eth_getBlockTransactionCountByHash`.
 pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
     let (selector, group): (BlockSelector, _) = (call.arguments.required(0, "block")?, call.group()?);
     let view = selector.find(&*group)?.map(|height| group.header(height)).transpose()?;
     call.answer(&view.flatten().map(|view| Quantity(view.transactions)))
 }
 
-/// `eth_getUncleCountByBlockNumber`, `eth_getUncleCountByBlockHash`: there are none.
+/// Handles `eth_getUncleCountByBlockNumber` and `eth_getUncleCountByBlockHash`. The count is 0 for every existing
+/// block.
 pub(super) fn uncle_count(call: &Call<'_>) -> Answer {
     let selector: BlockSelector = call.arguments.required(0, "block")?;
     let found = selector.find(&*call.group()?)?;
     call.answer(&found.map(|_| Quantity(0)))
 }
 
-/// `eth_getUncleByBlockNumberAndIndex`, `eth_getUncleByBlockHashAndIndex`: there are none.
+/// Handles `eth_getUncleByBlockNumberAndIndex` and `eth_getUncleByBlockHashAndIndex`. The result is always null,
+/// because blocks have no uncles.
 pub(super) fn uncle(call: &Call<'_>) -> Answer {
     let _: BlockSelector = call.arguments.required(0, "block")?;
     call.answer(&())
 }
 
-/// `eth_getBlockReceipts`.
+/// Handles `eth_getBlockReceipts`: returns all receipts of a block, or null for an unknown block.
 pub(super) fn receipts(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let Some(view) = requested_block(call, &*group)? else {

@@ -1,4 +1,5 @@
-//! Calls that are not signed: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
+//! The Ethereum methods that execute a call without a transaction: `eth_call`, `eth_estimateGas` and
+//! `eth_createAccessList`.
 
 use std::collections::BTreeMap;
 
@@ -20,16 +21,17 @@ pub(super) fn request(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallR
     arguments.request(group.info().evm_chain_id)
 }
 
-/// The context of a method that has its overrides in the third and fourth parameter.
+/// Builds the execution context for a method whose third and fourth parameters are state and block overrides.
 fn context(call: &Call<'_>, group: &dyn GroupBackend, is_estimate: bool) -> Result<CallContext, RpcError> {
     let state = call.arguments.optional(2, "state overrides")?;
     let block = call.arguments.optional(3, "block overrides")?;
     context_with(call, group, is_estimate, state, block)
 }
 
-/// The context at the block in the second parameter.
+/// Builds the execution context for the block that the second parameter selects, with the given overrides.
 ///
-/// `is_estimate`: the answer is for a transaction, which will be in the next block, so that no name of the head means the last one.
+/// Set `is_estimate` if the result is meant for a future transaction. `latest` then runs in the environment of the next
+/// block, as `pending` always does.
 pub(super) fn context_with(
     call: &Call<'_>,
     group: &dyn GroupBackend,
@@ -48,7 +50,7 @@ pub(super) fn context_with(
     })
 }
 
-/// `eth_call`.
+/// Handles `eth_call`: executes a read-only call and returns its output. A failed call is a JSON-RPC error.
 pub(super) fn call(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     match group.call(&request(call, &*group)?, &context(call, &*group, false)?)? {
@@ -57,7 +59,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
     }
 }
 
-/// `eth_estimateGas`.
+/// Handles `eth_estimateGas`: returns the gas limit that a transaction needs to succeed.
 pub(super) fn estimate(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     match group.estimate(&request(call, &*group)?, &context(call, &*group, true)?)? {
@@ -75,7 +77,7 @@ struct AccessListObject {
     error: Option<String>,
 }
 
-/// `eth_createAccessList`: a call that fails has a list and an `error`.
+/// Handles `eth_createAccessList`. A failed call still returns its access list, with an `error` field.
 pub(super) fn create_access_list(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let outcome = group.access_list(&request(call, &*group)?, &context(call, &*group, true)?)?;

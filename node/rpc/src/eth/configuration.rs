@@ -7,10 +7,12 @@ use serde_json::json;
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
-/// Prague's, from which `BLOBBASEFEE` is computed. Clients divide by it, so it is not 0 although there are no blobs.
+/// The blob base fee update fraction of Ethereum's Prague fork, from which `BLOBBASEFEE` is computed. This chain has no
+/// blobs, but clients divide by the value, so it cannot be 0.
 const BLOB_FEE_FRACTION: u64 = 5_007_716;
 
-/// `eth_config` (EIP-7910): one fork since block 0, without blobs and without the beacon chain's contracts.
+/// Handles `eth_config` (EIP-7910). It reports a single fork, active since block 0, without blobs or the beacon chain's
+/// system contracts.
 pub(super) fn config(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let fork = group.fork();
@@ -25,7 +27,8 @@ pub(super) fn config(call: &Call<'_>) -> Answer {
     call.answer(&json!({"current": current, "next": null, "last": null}))
 }
 
-/// `eth_capabilities`: the oldest block from which this node has each kind of data. Only a trie has proofs.
+/// Handles `eth_capabilities`: returns the oldest block for which this node has each kind of data. State proofs are
+/// available only in groups with a state trie.
 pub(super) fn capabilities(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let head = group.head();

@@ -1,10 +1,13 @@
-//! The answer to a transaction of ethers is held until the transaction is in a block and ethers has forgotten what it read before (ADR 0005).
+//! A workaround for the response cache of the ethers.js library (ADR 0005).
 //!
-//! ethers 6 caches every answer for 250 ms, which is longer than a block takes here. Its next transaction would have the same nonce, and
-//! `waitForTransaction` would compare the receipt with an old block number and wait for another block.
+//! ethers 6 caches every response for 250 ms, which is longer than a block takes here. Its next transaction would reuse
+//! the nonce, and `waitForTransaction` would compare the receipt with an old block number and wait for another block.
+//! The response to a transaction from ethers is therefore delayed until the transaction is committed and that cache has
+//! expired.
 //!
-//! ethers is known by the batch in which it sends. That needs no memory of earlier requests, which a load balancer gives to other nodes. Where it
-//! sends no batches, as over WebSocket, it is known by its headers and its query of the nonce.
+//! ethers is recognised by the other methods in its batch. This needs no memory of earlier requests, which a load
+//! balancer may have sent to other nodes. Without batches, as over WebSocket, it is recognised by its headers and a
+//! preceding nonce query.
 
 use std::time::Duration;
 
@@ -14,25 +17,27 @@ use tokio::time::Instant;
 use crate::backend::GroupBackend;
 use crate::session::Session;
 
-/// A peer that lacks more blocks than this is not about to catch up, and is not waited for.
+/// The greatest lag, in blocks, at which a delayed response still waits for a peer to catch up.
 const LAG_MAX: u64 = 2;
 
-/// The pause between two looks at the heights of peers.
+/// The interval at which peers' heights are polled while a response waits for them to catch up.
 const LAG_POLL: Duration = Duration::from_millis(10);
 
-/// Whether a batch that sends transactions is ethers'. It asks for the block number and the chain id at the same time, unless it has cached
-/// the one and was told the other.
+/// Returns whether a batch that submits a transaction appears to come from ethers.js. That library adds
+/// `eth_blockNumber` and `eth_chainId`, unless it has cached the first and was configured with the second.
 pub(super) fn is_its_batch(methods: &[&str]) -> bool {
     methods
         .iter()
         .any(|name| matches!(*name, "eth_blockNumber" | "eth_chainId"))
 }
 
-/// Keeps the transactions whose sender's nonce was queried just before.
+/// Keeps only those `hashes` whose sender's nonce was queried shortly before, which suggests that the client is
+/// ethers.js.
 pub(super) fn retain_queried(session: &Session, group: &dyn GroupBackend, hashes: &mut Vec<B256>, arrived: Instant) {
     let queries = &session.context.nonce_queries;
     let id = group.info().group;
-    // The sender of one that has left the pool already would take a read of the disk. A single one is held, since ethers sends no more.
+    // Finding the sender of a transaction that has already left the pool would need a disk read. It is kept if it came
+    // alone, since ethers sends one at a time.
     let is_single = hashes.len() == 1;
     hashes.retain(|hash| {
         let pending = group.pending_transaction(hash);
@@ -40,8 +45,8 @@ pub(super) fn retain_queried(session: &Session, group: &dyn GroupBackend, hashes
     });
 }
 
-/// Returns when the transactions are in a block, the client's cache has expired, and the peers that were a block behind have that block too:
-/// a load balancer may give them the next request. Each wait is bounded.
+/// Delays the response to ethers.js until its transactions are committed, its cache has expired, and slightly lagging
+/// peers have the block too, since a load balancer may send them the next request. Each wait has a time limit.
 pub(super) async fn hold(
     session: &Session,
     group: &dyn GroupBackend,

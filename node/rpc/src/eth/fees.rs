@@ -1,4 +1,4 @@
-//! Fees: none. The methods exist, because clients without them guess a price of their own.
+//! The Ethereum fee methods. Gas is free on this chain, but clients would guess a price if these methods were missing.
 
 use serde::Serialize;
 
@@ -6,15 +6,15 @@ use crate::error::RpcError;
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity};
 
-/// Percentiles one request may ask for, as in go-ethereum.
+/// The maximum number of reward percentiles in an `eth_feeHistory` request, as in go-ethereum.
 const PERCENTILES_MAX: usize = 100;
 
-/// `eth_gasPrice`, `eth_maxPriorityFeePerGas`, `eth_baseFee`.
+/// Handles `eth_gasPrice`, `eth_maxPriorityFeePerGas` and `eth_baseFee`, which all return 0 because gas is free.
 pub(super) fn zero(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(0))
 }
 
-/// `eth_blobBaseFee`: EIP-4844's minimum, which `BLOBBASEFEE` gives too.
+/// Handles `eth_blobBaseFee`: returns EIP-4844's minimum of 1, as the `BLOBBASEFEE` opcode does.
 pub(super) fn blob_base_fee(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(1))
 }
@@ -29,7 +29,7 @@ struct FeeHistory {
     reward: Option<Vec<Vec<Quantity>>>,
 }
 
-/// `eth_feeHistory`: zeros, and how full the blocks were.
+/// Handles `eth_feeHistory`. All fees are zero; only the ratio of used gas varies.
 pub(super) fn history(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let count = block_count(call)?.min(call.limits().fee_history_blocks);
@@ -52,7 +52,8 @@ pub(super) fn history(call: &Call<'_>) -> Answer {
     let mut gas_used_ratio = Vec::new();
     for height in oldest..=newest {
         let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;
-        // Work fills a block, so its gas can exceed the limit. Clients expect a ratio of 1 at most.
+        // Blocks are limited by execution work rather than by gas, so the gas used can exceed the limit. Clients expect
+        // a ratio of at most 1.
         gas_used_ratio.push((view.header.gas_used as f64 / view.header.gas_limit.max(1) as f64).min(1.0));
     }
     let blocks = gas_used_ratio.len();
@@ -64,7 +65,7 @@ pub(super) fn history(call: &Call<'_>) -> Answer {
     })
 }
 
-/// The count as hex, as a number, or as a decimal string: clients send all three.
+/// Parses the block count of `eth_feeHistory`. Clients send it as hex, as a JSON number or as a decimal string.
 fn block_count(call: &Call<'_>) -> Result<u64, RpcError> {
     if let Ok(text) = call.arguments.required::<&str>(0, "block count")
         && let Ok(count) = text.parse()

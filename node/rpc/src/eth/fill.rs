@@ -1,4 +1,5 @@
-//! `eth_fillTransaction`. viem asks it first, in place of nonce, estimate and fees.
+//! The method `eth_fillTransaction`. The viem library tries it first, instead of requesting the nonce, gas and fees
+//! separately.
 
 use alloy_consensus::TxType;
 use alloy_eips::eip2930::AccessList;
@@ -38,7 +39,8 @@ struct UnsignedObject {
     authorization_list: Vec<SignedAuthorization>,
 }
 
-/// Keeps the fields that are given. The nonce counts the pool's transactions, and a call that fails is the error of its estimate.
+/// Handles `eth_fillTransaction`: completes the missing fields of an unsigned transaction. The nonce takes pooled
+/// transactions into account. If the gas estimate fails, its error is returned.
 pub(super) fn fill(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let chain_id = group.info().evm_chain_id;

@@ -1,5 +1,5 @@
-//! Filters that clients poll. An idle one is evicted only when its permits are needed: ethers polls when it sees a block, which on an idle group
-//! may be after days.
+//! Stores the filters that clients poll with `eth_getFilterChanges`. An idle filter is evicted only when a new one
+//! needs its capacity, because ethers.js polls only after a new block, which may take days in an idle group.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -21,10 +21,11 @@ use crate::types::RangeQuery;
 
 /// The time without a poll after which any filter may be evicted.
 const ABANDONED: Duration = Duration::from_secs(7 * 24 * 3600);
-/// A client with no more than one of so many shares of the permits keeps its idle filters in a flood, whose own are never idle.
+/// A client that holds at most `1 / SAFE_SHARES` of the filter capacity does not lose its idle filters to another
+/// client that floods the node with new ones.
 const SAFE_SHARES: usize = 64;
 
-/// The number of a filter: random, so that a client cannot poll or remove another's.
+/// The id of a filter. It is random, so that a client cannot poll or remove another client's filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct FilterId(u128);
 
@@ -45,7 +46,7 @@ impl<'de> Deserialize<'de> for FilterId {
     }
 }
 
-/// A filter's subject and its client's read position.
+/// What a filter watches (logs, blocks or pending transactions), and how far its client has read.
 pub(super) enum FilterState {
     Logs {
         range: RangeQuery,
@@ -73,7 +74,7 @@ struct Filter {
     state: Arc<Mutex<FilterState>>,
 }
 
-/// The filters of one listener.
+/// The polled filters of all clients of one RPC listener.
 pub(crate) struct FilterStore {
     filters: Mutex<HashMap<FilterId, Filter>>,
     permits: PermitPool,
@@ -83,7 +84,7 @@ pub(crate) struct FilterStore {
 }
 
 impl FilterStore {
-    /// An empty store.
+    /// Creates an empty filter store with the given limits.
     pub(crate) fn new(limits: &Limits) -> Self {
         Self {
             filters: Mutex::default(),
@@ -94,7 +95,8 @@ impl FilterStore {
         }
     }
 
-    /// Permits for a filter of this weight, within the limits of its connection, its client and the node.
+    /// Acquires `weight` permits for a new filter. Fails if the connection, the client or the node has reached its
+    /// limit.
     fn acquire_permits(
         &self,
         filters: &HashMap<FilterId, Filter>,
@@ -122,8 +124,13 @@ impl FilterStore {
         acquired.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
     }
 
-    /// The idle filters that may be evicted for `weight` more permits, those of the largest holder and the longest idle first: the client's own, those
-    /// of clients that would still hold more, and abandoned ones. For a full connection only its own count; for a client's first on a full node, any.
+    /// Returns the idle filters that may be evicted to give `owner` another `weight` permits. Those of the client with
+    /// the most permits come first, and then the longest idle.
+    ///
+    /// - If the owner's connection is at its limit, only that connection's filters qualify.
+    /// - If the node is full and the owner has no filter yet, every idle filter qualifies.
+    /// - Otherwise, abandoned filters qualify. So do the owner's and those of clients that would still hold more than
+    ///   the owner, unless `SAFE_SHARES` protects them.
     fn evictable(
         &self,
         filters: &HashMap<FilterId, Filter>,

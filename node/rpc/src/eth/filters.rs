@@ -24,7 +24,7 @@ fn install(call: &Call<'_>, state: FilterState) -> Answer {
     call.answer(&id.to_string())
 }
 
-/// `eth_newFilter`.
+/// Handles `eth_newFilter`: installs a filter for logs and returns its id.
 pub(super) fn new_filter(call: &Call<'_>) -> Answer {
     let query: LogArguments = call.arguments.required(0, "filter")?;
     let (range, filter) = query.split(call.limits())?;
@@ -39,19 +39,20 @@ pub(super) fn new_filter(call: &Call<'_>) -> Answer {
     install(call, FilterState::Logs { range, filter, next })
 }
 
-/// `eth_newBlockFilter`.
+/// Handles `eth_newBlockFilter`: installs a filter for new blocks and returns its id.
 pub(super) fn new_block_filter(call: &Call<'_>) -> Answer {
     let next = call.group()?.head().height + 1;
     install(call, FilterState::Blocks { next })
 }
 
-/// `eth_newPendingTransactionFilter`.
+/// Handles `eth_newPendingTransactionFilter`: installs a filter for transactions that enter the pool, and returns its
+/// id.
 pub(super) fn new_pending_filter(call: &Call<'_>) -> Answer {
     let events = call.group()?.events();
     install(call, FilterState::Pending(events))
 }
 
-/// `eth_uninstallFilter`.
+/// Handles `eth_uninstallFilter`: removes a filter and returns whether it existed.
 pub(super) fn uninstall(call: &Call<'_>) -> Answer {
     let id = call.arguments.required(0, "filter id")?;
     call.answer(&call.session.context.filters.remove(id, call.session.group_id()?))
@@ -62,7 +63,7 @@ fn filter_state(call: &Call<'_>) -> Result<Arc<Mutex<FilterState>>, RpcError> {
     call.session.context.filters.find(id, call.session.group_id()?)
 }
 
-/// `eth_getFilterChanges`: what came since the last time.
+/// Handles `eth_getFilterChanges`: returns what the filter has matched since it was last polled.
 pub(super) fn changes(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let state = filter_state(call)?;
@@ -87,7 +88,7 @@ fn log_changes(
             ..
         } => group.head().height.min(*to),
         RangeQuery::Range { .. } => group.head().height,
-        // One block that was there before has no news.
+        // A filter for one existing block never has new logs.
         RangeQuery::Hash(_) => return objects(call, &[]),
     };
     if next.height > last {
@@ -95,7 +96,7 @@ fn log_changes(
     }
     let (entries, after) = next_logs(group, *next, last, filter, call.limits(), &call.cancel)?;
     *next = after;
-    // Only a page of one event can be too long. The filter passes it, or it would fail there for good.
+    // Only a page with a single log can be too long. The cursor moves past it, or every later poll would fail too.
     objects(call, &entries).map_err(|error| match entries.as_slice() {
         [entry] => RpcError::limit(format!(
             "event {:#x} of block {:#x} is longer than rpc.max_response_bytes and is left out; poll again for those after it",
@@ -122,7 +123,7 @@ fn pending_changes(events: &mut Receiver<GroupEvent>, limit: usize) -> Vec<B256>
     while hashes.len() < limit {
         match events.try_recv() {
             Ok(GroupEvent::Pending(hash)) => hashes.push(hash),
-            // A client that polls too seldom misses the oldest: the pool is not a ledger.
+            // A client that polls too rarely misses the oldest hashes, since the pool keeps no history.
             Ok(GroupEvent::Committed { .. } | GroupEvent::Stopped) | Err(TryRecvError::Lagged(_)) => {}
             Err(TryRecvError::Empty | TryRecvError::Closed) => break,
         }
@@ -130,7 +131,7 @@ fn pending_changes(events: &mut Receiver<GroupEvent>, limit: usize) -> Vec<B256>
     hashes
 }
 
-/// `eth_getFilterLogs`: everything the filter's range holds.
+/// Handles `eth_getFilterLogs`: returns all logs in a log filter's block range, regardless of earlier polls.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let state = filter_state(call)?;

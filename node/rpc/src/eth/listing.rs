@@ -43,7 +43,7 @@ struct PageObject {
     indexed_from: Option<Quantity>,
 }
 
-/// Of a fixed size, whatever the input and the events.
+/// One entry in the result of `althing_getTransactions`. It omits the input and the logs, so that its size is bounded.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Summary {

@@ -1,4 +1,4 @@
-//! Events.
+//! Searches for logs (contract events), for `eth_getLogs`, filters and subscriptions.
 
 use althing_types::query::{LogEntry, LogFilter, LogQuery, PageEnd};
 
@@ -9,17 +9,18 @@ use crate::limits::Limits;
 use crate::session::{Answer, Call};
 use crate::types::{LogArguments, RangeQuery};
 
-/// An upper bound on the JSON of an event with less than a KiB of data, and of each further KiB.
+/// An upper bound on the JSON size of a log with less than one KiB of data. Each further KiB adds at most as much.
 const RESULT_BYTES: usize = 3 << 10;
 
-/// `eth_getLogs`.
+/// Handles `eth_getLogs`: returns the logs that match a filter in a range of blocks.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
     let query: LogArguments = call.arguments.required(0, "filter")?;
     let (range, filter) = query.split(call.limits())?;
     search(call, &*call.group()?, &range, &filter)
 }
 
-/// The events of a range as JSON. A part of them is never answered: the error names the range of that part.
+/// Returns all matching logs in a block range as JSON. The result is never truncated: if it exceeds a limit, the error
+/// suggests a shorter range that fits.
 pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQuery, filter: &LogFilter) -> Answer {
     let (from, to) = range.resolve(group)?;
     let search = within(call.limits(), from, to, filter);
@@ -37,7 +38,8 @@ pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQue
     )))
 }
 
-/// A page must fit into an answer, or a filter would never get past it.
+/// Builds a log query whose result limit also fits into one response. Otherwise a filter could never get past a large
+/// page.
 fn within(limits: &Limits, from: u64, to: u64, filter: &LogFilter) -> LogQuery {
     let fitting = limits.response_bytes as usize / RESULT_BYTES;
     LogQuery {
@@ -49,7 +51,8 @@ fn within(limits: &Limits, from: u64, to: u64, filter: &LogFilter) -> LogQuery {
     }
 }
 
-/// It avoids the words at which indexers shorten their range, since no range helps.
+/// Creates the error for a single block with too many matching logs. It avoids the wording that makes indexers retry
+/// with a shorter range, which would not help.
 fn crowded_block(search: &LogQuery) -> RpcError {
     RpcError::limit(format!(
         "block {:#x} alone has more matching events than one answer holds ({}; each full KiB of data counts as one more); \
@@ -58,13 +61,16 @@ fn crowded_block(search: &LogQuery) -> RpcError {
     ))
 }
 
-/// Events as JSON.
+/// Serialises logs as the JSON result of a call.
 pub(super) fn objects(call: &Call<'_>, entries: &[LogEntry]) -> Answer {
     call.answer(&entries.iter().map(LogObject::new).collect::<Vec<_>>())
 }
 
-/// The events from a cursor up to block `last` that one answer can hold, and the cursor after them. It always gets further and skips
-/// nothing: any client can crowd a block with events that match the filters of others.
+/// Returns the next page of matching logs from the cursor `from` up to block `last`, and the cursor at which to
+/// continue.
+///
+/// It splits a block if necessary, so that it always advances and skips nothing. This matters because any client can
+/// fill a block with logs that match other clients' filters.
 pub(crate) fn next_logs(
     group: &dyn GroupBackend,
     from: LogCursor,

@@ -1,4 +1,5 @@
-//! Ethereum's methods: one group as an Ethereum chain.
+//! The handlers of Ethereum's JSON-RPC methods, which present one group as an Ethereum chain. The URL path selects the
+//! group.
 
 mod block;
 mod call;
@@ -31,14 +32,14 @@ pub(crate) use subscribe::{HexIds, subscriptions};
 
 use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Trace, Transport};
 
-/// The methods about the node, and how each is answered.
+/// The names and handlers of the Ethereum methods that concern the node rather than a group.
 pub(crate) static OF_NODE: &[(&str, Work)] = &[
     ("web3_clientVersion", Now(node::client_version)),
     ("web3_sha3", Now(node::sha3)),
     ("net_listening", Now(node::listening)),
 ];
 
-/// The methods about the group of the path.
+/// The names and handlers of the Ethereum methods that apply to the group in the URL path.
 pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("net_version", Now(node::net_version)),
     ("net_peerCount", Now(node::peer_count)),

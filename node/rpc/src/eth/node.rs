@@ -1,4 +1,4 @@
-//! Questions about node and chain that no block answers.
+//! The Ethereum methods that describe the node and the chain: versions, chain id, peers and sync status.
 
 use althing_types::{Address, Bytes};
 use serde::Serialize;
@@ -6,40 +6,41 @@ use serde::Serialize;
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
-/// `web3_clientVersion`.
+/// Handles `web3_clientVersion`: returns the program's name, version and platform.
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
     let facts = call.session.context.node.client_version();
     let platform = format!("{}-{}", std::env::consts::OS, std::env::consts::ARCH);
     call.answer(&format!("althing/v{}/{platform}", facts.version))
 }
 
-/// `web3_sha3`: Keccak-256, in both editions.
+/// Handles `web3_sha3`: returns the Keccak-256 of the data, even in the SM edition.
 pub(super) fn sha3(call: &Call<'_>) -> Answer {
     let data: Bytes = call.arguments.required(0, "data")?;
     call.answer(&alloy_primitives::keccak256(data))
 }
 
-/// `net_version`: the chain id as a decimal string.
+/// Handles `net_version`: returns the EVM chain id as a decimal string.
 pub(super) fn net_version(call: &Call<'_>) -> Answer {
     call.answer(&call.group()?.info().evm_chain_id.to_string())
 }
 
-/// `net_listening`.
+/// Handles `net_listening`: returns whether the node accepts connections from peers.
 pub(super) fn listening(call: &Call<'_>) -> Answer {
     call.answer(&call.session.context.node.listening())
 }
 
-/// `net_peerCount`: the connected members of the group.
+/// Handles `net_peerCount`: returns the number of connected members of the group.
 pub(super) fn peer_count(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(call.group()?.group_peers().len() as u64))
 }
 
-/// `eth_chainId`.
+/// Handles `eth_chainId`: returns the group's EVM chain id.
 pub(super) fn chain_id(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(call.group()?.info().evm_chain_id))
 }
 
-/// `eth_protocolVersion`: eth/68, the last that has the method's meaning.
+/// Handles `eth_protocolVersion`: always returns 68, for eth/68, the last Ethereum wire protocol for which this method
+/// is meaningful.
 pub(super) fn protocol_version(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(68))
 }
@@ -52,7 +53,7 @@ struct SyncObject {
     highest_block: Quantity,
 }
 
-/// `eth_syncing`: false, or how far.
+/// Handles `eth_syncing`: returns the sync progress, or false if the node is not syncing.
 pub(super) fn syncing(call: &Call<'_>) -> Answer {
     let group = call.session.group_even_if_joining(call.session.group_id()?)?;
     let status = group.sync_status();
@@ -66,24 +67,24 @@ pub(super) fn syncing(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `eth_accounts`: a node holds no account's key.
+/// Handles `eth_accounts`. The list is always empty, because the node does not sign for clients.
 pub(super) fn accounts(call: &Call<'_>) -> Answer {
     let none: [Address; 0] = [];
     call.answer(&none)
 }
 
-/// `eth_coinbase`: there are no block rewards.
+/// Handles `eth_coinbase`: returns the zero address, because there are no block rewards.
 pub(super) fn coinbase(call: &Call<'_>) -> Answer {
     call.answer(&Address::ZERO)
 }
 
-/// `eth_mining`: whether this node seals.
+/// Handles `eth_mining`: returns whether this node is a sealer.
 pub(super) fn mining(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     call.answer(&group.sealers().contains(&group.info().own))
 }
 
-/// `eth_hashrate`.
+/// Handles `eth_hashrate`, which is always 0.
 pub(super) fn hashrate(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(0))
 }

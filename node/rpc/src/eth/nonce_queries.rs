@@ -1,4 +1,5 @@
-//! Recognises ethers where it sends no batches: by its headers, and by its query of the nonce ([`super::ethers`]).
+//! Recognises the ethers.js library when it sends no batches, by its headers and its nonce query before a transaction.
+//! [`super::ethers`] explains why.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -9,10 +10,11 @@ use lru::LruCache;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Accounts that are remembered at most; the oldest gives way.
+/// The maximum number of accounts whose last nonce query is remembered. The oldest is evicted first.
 const ACCOUNTS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 
-/// Whether a client may be ethers, which sends no `User-Agent` of its own: there is none under Node.js, and else that of the runtime.
+/// Returns whether the headers could come from ethers.js, which caches responses. It sets no `User-Agent`, so that
+/// header is missing under Node.js and otherwise names the browser or runtime.
 pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
     let is_runtime = |agent: &[u8]| {
         ["Mozilla/", "Bun/", "Deno/"]
@@ -24,10 +26,10 @@ pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
         .is_none_or(|agent| is_runtime(agent.as_bytes()))
 }
 
-/// The accounts whose nonce such a client queried, and when.
+/// The time of the last nonce query for each account, from clients that may be ethers.js.
 pub(crate) struct NonceQueries {
     queried: Mutex<LruCache<(GroupId, Address), Instant>>,
-    /// A transaction that comes this soon after a query of its nonce is taken to have got the nonce from it.
+    /// The time after a nonce query within which a transaction is assumed to have used its result.
     window: Duration,
 }
 
@@ -37,12 +39,13 @@ impl NonceQueries {
         Self { queried, window }
     }
 
-    /// Replaces an earlier query for the same account.
+    /// Records that an account's nonce was queried at `now`, replacing any earlier record.
     pub(crate) fn record(&self, group: GroupId, account: Address, now: Instant) {
         self.queried.lock().put((group, account), now);
     }
 
-    /// Whether the nonce was queried recently. True once for each query: a client that counts on by itself is not held again.
+    /// Returns whether the account's nonce was queried recently, and removes the record. A client that then increments
+    /// the nonce itself is therefore delayed only once.
     pub(super) fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
         let queried_at = self.queried.lock().pop(&(group, account));
         queried_at.is_some_and(|at| now.duration_since(at) < self.window)

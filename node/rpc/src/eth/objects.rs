@@ -1,5 +1,5 @@
-//! Blocks, transactions, receipts and events as Ethereum's clients read them. Every field that some client fails
-//! without is here, in the form that client takes.
+//! The JSON forms of blocks, transactions, receipts and logs for Ethereum clients. They include every field that some
+//! client requires, in the form that it expects.
 
 use alloy_consensus::{EMPTY_OMMER_ROOT_HASH, Header, Transaction as _, TxEnvelope, Typed2718};
 use alloy_eips::eip2930::AccessList;
@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::backend::{BlockView, MinedReceipt};
 use crate::types::Quantity;
 
-/// A header, also the notification of a new one.
+/// A block header in Ethereum's JSON form, which is also used for `newHeads` notifications.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct HeaderObject<'a> {
@@ -24,16 +24,16 @@ pub(crate) struct HeaderObject<'a> {
     aura: Option<AuraFields>,
 }
 
-/// The fields that Parity adds to a block of Aura.
+/// The additional JSON fields of a block in an Aura group, as the Parity client defines them.
 #[derive(Serialize)]
 struct AuraFields {
     author: Address,
-    /// In decimal, unlike all other numbers.
+    /// The block's Aura step (time slot) as a decimal string, whereas all other numbers are hex.
     step: String,
 }
 
 impl<'a> HeaderObject<'a> {
-    /// A header with its hash.
+    /// Creates the JSON form of a header with its block hash.
     pub(crate) fn new(hash: B256, header: &'a Header) -> Self {
         Self {
             hash,
@@ -42,7 +42,7 @@ impl<'a> HeaderObject<'a> {
         }
     }
 
-    /// Adds `author` and `step` if the group has steps.
+    /// Adds the `author` and `step` fields if `steps` is given, which is the case in Aura groups.
     pub(crate) fn with_step(mut self, steps: Option<Steps>, unix_ms: u64) -> Self {
         self.aura = steps.map(|steps| AuraFields {
             author: self.header.beneficiary,
@@ -52,6 +52,7 @@ impl<'a> HeaderObject<'a> {
     }
 }
 
+/// A block in Ethereum's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct BlockObject<'a> {
@@ -73,7 +74,7 @@ enum Transactions<'a> {
 }
 
 impl<'a> BlockObject<'a> {
-    /// A block with its transactions, or with their hashes.
+    /// Creates the JSON form of a block, with complete transactions if `full` is set, and otherwise only their hashes.
     pub(crate) fn new(view: &'a BlockView, full: bool, steps: Option<Steps>) -> Self {
         let block = &*view.block;
         let transactions = if full {
@@ -100,7 +101,8 @@ impl<'a> BlockObject<'a> {
     }
 }
 
-/// The bytes of the block as Ethereum encodes it: header, transactions, no ommers.
+/// Returns the size in bytes that the block has in Ethereum's RLP encoding: the header, the transactions and an empty
+/// list of ommers.
 fn ethereum_size(view: &BlockView) -> u64 {
     debug_assert_eq!(view.block.header.ommers_hash, EMPTY_OMMER_ROOT_HASH);
     let list = |payload: usize| {
@@ -121,6 +123,7 @@ fn ethereum_size(view: &BlockView) -> u64 {
     u64::try_from(total).unwrap_or(u64::MAX)
 }
 
+/// A transaction in Ethereum's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct TransactionObject<'a> {
@@ -156,12 +159,12 @@ pub(crate) struct TransactionObject<'a> {
 }
 
 impl<'a> TransactionObject<'a> {
-    /// A transaction of the pool, or one with its location.
+    /// Creates the JSON form of a transaction. `location` is `None` while it is still in the pool.
     pub(crate) fn new(recovered: &'a RecoveredTransaction, location: Option<TransactionLocation>) -> Self {
         Self::build(&recovered.transaction, recovered.sender, location)
     }
 
-    /// The transaction at a position of a block.
+    /// Creates the JSON form of the transaction at `index` in a block, or returns `None` if the index is out of range.
     pub(crate) fn of_block(view: &'a BlockView, index: usize) -> Option<Self> {
         let transaction = view.block.transactions.get(index)?;
         let sender = view.senders.get(index).copied().unwrap_or_default();
@@ -212,8 +215,8 @@ impl<'a> TransactionObject<'a> {
         }
     }
 
-    /// A transaction in FISCO's format as an unsigned legacy one: clients that check signatures leave zeros alone, and its nonce
-    /// and chain id would be others than Ethereum's (ADR 0024).
+    /// Presents a FISCO transaction as a legacy Ethereum one without a signature, nonce or chain id. Clients do not
+    /// verify a zero signature, and FISCO's nonce and chain id do not mean the same as Ethereum's (ADR 0025).
     fn of_fisco(hash: B256, fisco: &'a FiscoTransaction, from: Address, location: Option<TransactionLocation>) -> Self {
         let request = &fisco.request;
         Self {
@@ -243,7 +246,8 @@ impl<'a> TransactionObject<'a> {
     }
 }
 
-/// `gasPrice`: what was signed where clients hash it (types 0 and 1), for types 2 and 4 the cap, and 0 once mined.
+/// Returns the `gasPrice` to report for a transaction. For types 0 and 1 it is the signed price, because clients hash
+/// it. For types 2 and 4 it is the fee cap while pending, and 0 once mined.
 fn shown_price(envelope: &TxEnvelope, mined: bool) -> U256 {
     match envelope.gas_price() {
         Some(signed) => U256::from(signed),
@@ -252,7 +256,7 @@ fn shown_price(envelope: &TxEnvelope, mined: bool) -> U256 {
     }
 }
 
-/// The location of a block's transaction.
+/// Returns the location of the transaction at `index` in a block.
 pub(crate) fn location(view: &BlockView, index: u64) -> TransactionLocation {
     let header = &view.block.header;
     TransactionLocation {
@@ -263,6 +267,7 @@ pub(crate) fn location(view: &BlockView, index: u64) -> TransactionLocation {
     }
 }
 
+/// A receipt in Ethereum's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ReceiptObject<'a> {
@@ -285,7 +290,8 @@ pub(crate) struct ReceiptObject<'a> {
     revert_reason: Option<String>,
 }
 
-/// The limit or the right that ended a transaction. A client can replay a contract's own revert, but no Ethereum node knows these.
+/// Returns the error message of a transaction that failed on one of this ledger's limits or permissions. An ordinary
+/// revert gives `None`: clients can replay it, whereas these failures do not exist on Ethereum.
 fn ledger_reason(receipt: &Receipt) -> Option<String> {
     const REVERT: u32 = 22;
     let arguments = receipt
@@ -296,7 +302,7 @@ fn ledger_reason(receipt: &Receipt) -> Option<String> {
 }
 
 impl<'a> ReceiptObject<'a> {
-    /// A receipt with its transaction.
+    /// Creates the JSON form of a committed transaction's receipt.
     pub(crate) fn new(mined: &'a MinedReceipt) -> Self {
         let transaction = &mined.mined.recovered.transaction;
         let from = mined.mined.recovered.sender;
@@ -309,7 +315,7 @@ impl<'a> ReceiptObject<'a> {
         )
     }
 
-    /// The receipts of a block.
+    /// Creates the JSON forms of all receipts of a block.
     pub(crate) fn of_block(view: &'a BlockView, receipts: &'a [Receipt]) -> Vec<Self> {
         let mut first_log = 0;
         let rows = receipts.iter().zip(&view.block.transactions).zip(view.senders.iter());
@@ -355,7 +361,7 @@ impl<'a> ReceiptObject<'a> {
     }
 }
 
-/// An event.
+/// A log (contract event) in Ethereum's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct LogObject<'a> {
@@ -372,7 +378,7 @@ pub(crate) struct LogObject<'a> {
 }
 
 impl<'a> LogObject<'a> {
-    /// An event with its location.
+    /// Creates the JSON form of a log, including its position in the chain.
     pub(crate) fn new(entry: &'a LogEntry) -> Self {
         Self::build(&entry.log, entry.transaction, entry.location, entry.log_index)
     }

@@ -1,4 +1,4 @@
-//! The transaction pool.
+//! go-ethereum's `txpool_*` methods, which inspect the transaction pool.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ struct Lists<T> {
     queued: T,
 }
 
-/// `txpool_status`.
+/// Handles `txpool_status`: returns the numbers of executable and queued transactions.
 pub(super) fn status(call: &Call<'_>) -> Answer {
     let status = call.group()?.pool_status();
     call.answer(&Lists {
@@ -26,11 +26,12 @@ pub(super) fn status(call: &Call<'_>) -> Answer {
     })
 }
 
-/// By sender, then by nonce as a decimal string, as go-ethereum groups them.
+/// Pooled transactions, grouped by sender and then by nonce, as go-ethereum returns them.
 type BySender<T> = BTreeMap<Address, ByNonce<T>>;
 type ByNonce<T> = BTreeMap<Number, T>;
 
-/// A nonce, or the randomid of a transaction in FISCO's format, which has none.
+/// The key of a pooled transaction among those of its sender: the nonce, or the `randomid` of a FISCO transaction. It
+/// is serialised as a decimal string.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Number(U256);
 
@@ -64,7 +65,7 @@ fn object(recovered: &RecoveredTransaction) -> TransactionObject<'_> {
     TransactionObject::new(recovered, None)
 }
 
-/// `txpool_content`.
+/// Handles `txpool_content`: returns the pooled transactions by sender and nonce.
 pub(super) fn content(call: &Call<'_>) -> Answer {
     let content = call.group()?.pool_content(None, call.limits().pool_transactions);
     call.answer(&Lists {
@@ -73,7 +74,7 @@ pub(super) fn content(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `txpool_contentFrom`.
+/// Handles `txpool_contentFrom`: returns the pooled transactions of one sender.
 pub(super) fn content_from(call: &Call<'_>) -> Answer {
     let sender: Address = call.arguments.required(0, "address")?;
     let content = call
@@ -86,7 +87,7 @@ pub(super) fn content_from(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `txpool_inspect`: one line for each.
+/// Handles `txpool_inspect`: returns a one-line summary of each pooled transaction.
 pub(super) fn inspect(call: &Call<'_>) -> Answer {
     let content = call.group()?.pool_content(None, call.limits().pool_transactions);
     call.answer(&Lists {

@@ -1,4 +1,4 @@
-//! Blocks, headers and receipts in Ethereum's encoding.
+//! The `debug_getRaw*` methods, which return headers, blocks and receipts in Ethereum's binary encoding.
 
 use alloy_rlp::Encodable;
 use althing_types::Bytes;
@@ -12,7 +12,7 @@ fn height(call: &Call<'_>, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     call.arguments.required::<BlockSelector>(0, "block")?.resolve(group)
 }
 
-/// `debug_getRawHeader`: the bytes whose hash is the block's.
+/// Handles `debug_getRawHeader`: returns the RLP-encoded header, whose hash is the block hash.
 pub(super) fn header(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let height = height(call, &*group)?;
@@ -20,7 +20,7 @@ pub(super) fn header(call: &Call<'_>) -> Answer {
     call.answer(&Bytes::from(alloy_rlp::encode(&view.header)))
 }
 
-/// `debug_getRawBlock`.
+/// Handles `debug_getRawBlock`: returns a block in Ethereum's RLP encoding.
 pub(super) fn block(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let height = height(call, &*group)?;
@@ -28,7 +28,7 @@ pub(super) fn block(call: &Call<'_>) -> Answer {
     call.answer(&Bytes::from(encode(&view)))
 }
 
-/// `debug_getRawReceipts`: the leaves of the receipts root.
+/// Handles `debug_getRawReceipts`: returns a block's receipts in the encoding from which its receipts root is computed.
 pub(super) fn receipts(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let height = height(call, &*group)?;
@@ -37,7 +37,7 @@ pub(super) fn receipts(call: &Call<'_>) -> Answer {
     call.answer(&encoded)
 }
 
-/// Header, transactions, no ommers.
+/// Encodes a block as Ethereum does: an RLP list of the header, the transactions and an empty list of ommers.
 fn encode(view: &BlockView) -> Vec<u8> {
     let mut transactions = Vec::new();
     for raw in view.block.transactions.iter().map(|it| it.raw()) {

@@ -1,8 +1,8 @@
-//! The receipt of a pending transaction is answered when there is one.
+//! Delays a request for the receipt of a pending transaction until that receipt exists (ADR 0005).
 //!
-//! Blocks come on demand. A client that receives "no receipt yet" and then begins to watch for *another* block than the
-//! newest waits forever when its transaction was committed in between and no second one follows. So the request
-//! itself waits: until the transaction is committed or has left the pool, a bounded time (`docs/adr/0005`).
+//! Blocks are produced on demand. A client that gets "no receipt yet" typically waits for the next block before it asks
+//! again. If its transaction was committed in between and no other follows, it waits forever. The request therefore
+//! waits, for a limited time, until the transaction is committed or has left the pool.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::backend::{GroupBackend, GroupEvent};
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 
-/// The waits of one listener.
+/// Lets requests wait for pending transactions to be committed, and limits how many wait at once.
 pub(crate) struct ReceiptWaits {
     /// The commit signal of each group: one task reads the group's events for all waits, so
     /// that a transaction that enters the pool wakes one task and not a thousand.
@@ -33,7 +33,7 @@ pub(crate) struct ReceiptWaits {
 }
 
 impl ReceiptWaits {
-    /// No waits yet; all of them end when the listener does.
+    /// Creates the state for one listener. All waits end when `shutdown` is cancelled.
     pub(crate) fn new(limits: &Limits, metrics: Metrics, shutdown: CancellationToken) -> Self {
         Self {
             commits: Mutex::default(),
@@ -44,8 +44,8 @@ impl ReceiptWaits {
         }
     }
 
-    /// Returns once none of these transactions is pending any more, at the latest after the bound; at once without a
-    /// permit for each pending one. Whether there was anything to wait for.
+    /// Waits until none of these transactions is pending, or until the deadline or the configured maximum wait. It does
+    /// not wait if too many other transactions are awaited. Returns whether it waited.
     pub(super) async fn wait_until_committed(
         &self,
         group: &dyn GroupBackend,
@@ -94,7 +94,7 @@ impl ReceiptWaits {
         })
     }
 
-    /// Signals every block that is committed from now on.
+    /// Returns a receiver that is notified whenever the group commits a block after this call.
     pub(crate) fn commits(&self, group: &dyn GroupBackend) -> watch::Receiver<()> {
         let mut commits = self.commits.lock();
         let known = commits.get(&group.info().group);
@@ -111,7 +111,7 @@ impl ReceiptWaits {
     }
 }
 
-/// The permits that one request takes, counted as long as it does.
+/// The permits of one request that waits for receipts. They are counted in the `receipts_waiting` gauge until dropped.
 struct WaitPermits {
     _permit: OwnedSemaphorePermit,
     count: i64,
@@ -128,7 +128,7 @@ fn is_pending(group: &dyn GroupBackend, hash: &B256) -> bool {
     matches!(group.height_of_transaction(hash), Ok(None)) && group.pending_transaction(hash).is_some()
 }
 
-/// Runs until the group stops or all receivers are dropped.
+/// Notifies `sender` of each committed block in `events`, until the group stops or all receivers are dropped.
 async fn forward_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()>) {
     loop {
         let event = tokio::select! {
@@ -144,15 +144,16 @@ async fn forward_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender
     }
 }
 
-/// The most earlier blocks that are replayed to such a subscription.
+/// The maximum number of past blocks that are replayed to a `newHeads` subscription which starts right after a wait for
+/// a receipt.
 const REPLAYED_MAX: u64 = 16;
 
-/// The blocks that came while a connection waited for a receipt. A client that had received "not yet" at once would
-/// have subscribed to new heads before them; they are replayed to it as if it had.
+/// Remembers the blocks that were committed while a WebSocket client waited for a receipt. Without that wait, the
+/// client would have subscribed to `newHeads` in time to see them, so they are replayed when it subscribes.
 #[derive(Debug)]
 pub(crate) struct MissedHeads {
     recorded: Mutex<Option<(u64, Instant)>>,
-    /// A subscription to heads that begins this soon after a wait is taken to be begun because of it.
+    /// The time after a wait for a receipt within which a new `newHeads` subscription gets the missed blocks.
     window: Duration,
 }
 
@@ -162,14 +163,16 @@ impl MissedHeads {
         Self { recorded, window }
     }
 
-    /// A wait ended now that began when `next` was the next block.
+    /// Records that a wait for a receipt ended at `now`, and that the client may have missed the blocks from height
+    /// `next` on.
     pub(super) fn record(&self, next: u64, now: Instant) {
         let mut recorded = self.recorded.lock();
         let earlier = recorded.filter(|(_, at)| now.duration_since(*at) < self.window);
         *recorded = Some((earlier.map_or(next, |(earlier, _)| earlier.min(next)), now));
     }
 
-    /// The height with which a subscription begins now that would otherwise begin with `next`.
+    /// Returns the height at which a new `newHeads` subscription starts: the first block missed during a recent wait
+    /// for a receipt, or else `next`. Clears the record.
     pub(crate) fn first(&self, next: u64, now: Instant) -> u64 {
         match self.recorded.lock().take() {
             Some((recorded, at)) if now.duration_since(at) < self.window => {

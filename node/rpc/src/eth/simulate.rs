@@ -1,4 +1,4 @@
-//! `eth_simulateV1`.
+//! The handler and JSON results of `eth_simulateV1`, which executes a sequence of hypothetical blocks.
 
 use althing_types::Bytes;
 use serde::Serialize;
@@ -10,7 +10,7 @@ use crate::eth::objects::{BlockObject, LogObject, location};
 use crate::session::{Answer, Call};
 use crate::types::{Quantity, SimulationArguments};
 
-/// The specification's code for a call that halts.
+/// The error code that the `eth_simulateV1` specification gives to a call that fails other than by reverting.
 const EXECUTION_ERROR: i32 = -32015;
 
 static NO_OUTPUT: Bytes = Bytes::new();

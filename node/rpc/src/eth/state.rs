@@ -1,4 +1,4 @@
-//! Accounts, storage, proofs.
+//! The Ethereum methods that read accounts, code, storage and their Merkle proofs.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::error::RpcError;
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity, slot};
 
-/// The height that a parameter names, the head without.
+/// Returns the height of the block that the parameter at `index` selects. The default is the latest block.
 fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     call.arguments
         .optional::<BlockSelector>(index, "block")?
@@ -20,7 +20,7 @@ fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64
         .resolve(group)
 }
 
-/// `eth_getBalance`.
+/// Handles `eth_getBalance`: returns an account's balance in wei.
 pub(super) fn balance(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let group = call.group()?;
@@ -28,7 +28,8 @@ pub(super) fn balance(call: &Call<'_>) -> Answer {
     call.answer(&account.map_or(U256::ZERO, |account| account.balance))
 }
 
-/// `eth_getTransactionCount`: `pending` counts what waits in the pool.
+/// Handles `eth_getTransactionCount`: returns an account's nonce. With the tag `pending`, it includes pooled
+/// transactions.
 pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let group = call.group()?;
@@ -44,14 +45,14 @@ pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(account.map_or(0, |account| account.nonce)))
 }
 
-/// `eth_getCode`.
+/// Handles `eth_getCode`: returns an account's contract code.
 pub(super) fn code(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let group = call.group()?;
     call.answer(&group.code(&address, height(call, 1, &*group)?)?)
 }
 
-/// `eth_getStorageAt`: 32 bytes.
+/// Handles `eth_getStorageAt`: returns the value of a storage slot as 32 bytes.
 pub(super) fn storage_at(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let Slot(_, slot) = call.arguments.required(1, "slot")?;
@@ -60,7 +61,7 @@ pub(super) fn storage_at(call: &Call<'_>) -> Answer {
     call.answer(&B256::from(value))
 }
 
-/// `eth_getStorageValues`: the words of several accounts, all after one block.
+/// Handles `eth_getStorageValues`: returns storage slots of several accounts, all as of the same block.
 pub(super) fn storage_values(call: &Call<'_>) -> Answer {
     let asked: BTreeMap<Address, Vec<Slot>> = call.arguments.required(0, "slots by account")?;
     let found = asked.values().map(Vec::len).sum::<usize>();
@@ -83,7 +84,7 @@ pub(super) fn storage_values(call: &Call<'_>) -> Answer {
     call.answer(&values)
 }
 
-/// A slot with the text that named it.
+/// A storage slot from a request: the client's original text, which `eth_getProof` echoes, and its parsed number.
 struct Slot(String, U256);
 
 impl<'de> Deserialize<'de> for Slot {
@@ -114,7 +115,7 @@ struct SlotProofObject {
     proof: Vec<Bytes>,
 }
 
-/// `eth_getProof` (EIP-1186).
+/// Handles `eth_getProof` (EIP-1186): returns Merkle proofs for an account and the requested storage slots.
 pub(super) fn proof(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let slots: Vec<Slot> = call.arguments.optional(1, "slots")?.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `eth_sendRawTransaction`. The transactions of a batch enter the pool in one call.
+//! The handler of `eth_sendRawTransaction`. All transactions of a JSON-RPC batch enter the pool in one call.
 
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ use crate::eth::ethers;
 use crate::session::{Answer, Call, Session, json};
 use crate::work::Params;
 
-/// Submits the transactions whose parameters are well-formed; each other call gets its own error.
+/// Handles all `eth_sendRawTransaction` calls of a batch at once, and returns a hash or an error for each. `methods`
+/// names all methods in the batch, by which ethers.js is recognised.
 pub(super) fn send_raw<'a>(
     session: &'a Arc<Session>,
     calls: &'a [Params<'a>],

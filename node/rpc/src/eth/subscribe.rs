@@ -23,7 +23,7 @@ use crate::limits::permits::Permit;
 use crate::session::{Call, Session, json};
 use crate::types::LogArguments;
 
-/// Subscription ids as Ethereum's clients expect them: hex strings.
+/// Generates random subscription ids as hex strings, which Ethereum clients expect.
 #[derive(Debug)]
 pub(crate) struct HexIds;
 
@@ -33,7 +33,7 @@ impl IdProvider for HexIds {
     }
 }
 
-/// A reader that takes no notification for this long loses its subscription.
+/// How long a notification may wait for a slow client before the subscription ends.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 enum Topic {
@@ -42,7 +42,7 @@ enum Topic {
     Pending { full: bool },
 }
 
-/// The methods that the transport itself serves.
+/// Returns the jsonrpsee module that implements `eth_subscribe` and `eth_unsubscribe`.
 pub(crate) fn subscriptions() -> Result<RpcModule<()>, RegisterMethodError> {
     let mut module = RpcModule::new(());
     module.register_subscription_raw(
@@ -62,7 +62,8 @@ pub(crate) fn subscriptions() -> Result<RpcModule<()>, RegisterMethodError> {
 
 type SubscriptionStart = (Topic, Arc<dyn GroupBackend>, Receiver<GroupEvent>, u64, Vec<Permit>);
 
-/// Reads the parameters and begins to listen, so that nothing is missed between the answer and the first event.
+/// Parses an `eth_subscribe` request, reserves its permits and starts to receive the group's events. This happens
+/// before the response is sent, so that no event is missed.
 fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, RpcError> {
     let call = Call::new(session, params, Cancel::default())?;
     let name: String = call.arguments.required(0, "subscription")?;
@@ -117,7 +118,7 @@ async fn run(pending: PendingSubscriptionSink, start: Result<(Arc<Session>, Subs
         group,
         topic: Arc::new(topic),
     };
-    // Also while it waits for a permit or reads: a client that has left causes no more work.
+    // A disconnect also interrupts a read or a wait for a permit, so that a departed client causes no more work.
     tokio::select! {
         () = subscription.sink.closed() => {}
         Err(reason) = subscription.follow(events, LogCursor::at(next)) => {
@@ -130,10 +131,11 @@ async fn run(pending: PendingSubscriptionSink, start: Result<(Arc<Session>, Subs
     }
 }
 
-/// Blocks that are read for one subscription at a time.
+/// The maximum number of blocks that a subscription reads in one step.
 const CHUNK: u64 = 256;
 
-/// The reason for which a subscription ends. Ethereum's clients know no message for that, so the connection is closed with it.
+/// The reason why the server ends a subscription. Ethereum's protocol has no message for this, so the WebSocket is
+/// closed with this text.
 type EndReason = &'static str;
 
 struct Subscription {
@@ -144,9 +146,10 @@ struct Subscription {
 }
 
 impl Subscription {
-    /// Sends notifications, those of blocks from `next` on, until the group stops: its ledger is held no longer than it runs.
+    /// Sends notifications, starting at the block `next`, until an error occurs or the group stops. Ending with the
+    /// group releases its ledger.
     async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: LogCursor) -> Result<Infallible, EndReason> {
-        // Heads may begin before the subscription did.
+        // A `newHeads` subscription may start at a block that is already committed (see `MissedHeads`).
         self.catch_up(&mut next).await?;
         loop {
             match (&*self.topic, events.recv().await) {
@@ -155,7 +158,7 @@ impl Subscription {
                 }
                 (Topic::Pending { full }, Ok(GroupEvent::Pending(hash))) => self.send_pending(hash, *full).await?,
                 (Topic::Pending { .. }, _) | (_, Ok(GroupEvent::Pending(_))) => {}
-                // A lost event is made good from the chain itself: heads and events are never skipped.
+                // After lost events, the blocks are read from the ledger, so heads and logs are never skipped.
                 _ => self.catch_up(&mut next).await?,
             }
         }
@@ -163,7 +166,7 @@ impl Subscription {
 
     async fn send_pending(&self, hash: B256, full: bool) -> Result<(), EndReason> {
         let message = if full {
-            // Taken now: it may be in a block by the time that there is a permit.
+            // Fetch the transaction now, because it may have left the pool by the time a permit is free.
             let Some(recovered) = self.group.pending_transaction(&hash) else {
                 return Ok(());
             };
@@ -176,7 +179,7 @@ impl Subscription {
         self.send(vec![message]).await
     }
 
-    /// Sends what every block up to the head has for this subscription.
+    /// Sends the notifications for all blocks from `next` up to the head, and advances `next`.
     async fn catch_up(&self, next: &mut LogCursor) -> Result<(), EndReason> {
         while next.height <= self.group.head().height {
             let group = Arc::clone(&self.group);
@@ -201,7 +204,8 @@ impl Subscription {
         })
     }
 
-    /// Hands notifications to the transport. They count as unread from now on.
+    /// Queues notifications on the WebSocket, and adds them to the client's backlog of unread bytes. Fails if the
+    /// client has lost access or reads too slowly.
     async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), EndReason> {
         // The allowlist may have changed since the subscription began.
         match self.session.group_of(self.group.info().group) {
@@ -226,7 +230,8 @@ impl Subscription {
     }
 }
 
-/// The notifications of some blocks from `next` on, and the cursor after them.
+/// Reads up to `CHUNK` blocks from `next` on. Returns their notifications for `topic`, and the cursor at which to
+/// continue.
 fn read_blocks(
     session: &Session,
     group: &dyn GroupBackend,

@@ -1,4 +1,4 @@
-//! geth's `debug_trace*` methods.
+//! go-ethereum's `debug_trace*` methods, which execute transactions or calls with a tracer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::eth::call::{context_with, request};
 use crate::session::{Answer, Call};
 use crate::types::{AccountOverrideObject, BlockOverridesObject, BlockSelector};
 
-/// `debug_traceTransaction`.
+/// Handles `debug_traceTransaction`: re-executes a committed transaction and returns its trace.
 pub(super) fn transaction(call: &Call<'_>) -> Answer {
     let options = options(call, 1)?;
     let group = call.group()?;
@@ -39,7 +39,7 @@ struct TransactionTrace {
     result: GethTrace,
 }
 
-/// `debug_traceBlockByNumber` and `debug_traceBlockByHash`.
+/// Handles `debug_traceBlockByNumber` and `debug_traceBlockByHash`: returns a trace for each transaction of a block.
 pub(super) fn block(call: &Call<'_>) -> Answer {
     let options = options(call, 1)?;
     let group = call.group()?;
@@ -51,7 +51,7 @@ pub(super) fn block(call: &Call<'_>) -> Answer {
     call.answer(&traces.into_iter().map(object).collect::<Vec<_>>())
 }
 
-/// The options that only a call has.
+/// The options that `debug_traceCall` accepts in addition to those of the tracer.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct CallOptions {
@@ -60,7 +60,7 @@ struct CallOptions {
     tx_index: Option<serde::de::IgnoredAny>,
 }
 
-/// `debug_traceCall`.
+/// Handles `debug_traceCall`: executes a read-only call and returns its trace.
 pub(super) fn call(call: &Call<'_>) -> Answer {
     let options = options(call, 2)?;
     let group = call.group()?;
@@ -76,7 +76,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
     call.answer(&trace)
 }
 
-/// The options in this parameter, if the node traces at all.
+/// Parses the tracing options in the parameter at `index`. Fails if tracing is disabled on this node.
 fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
     let bytes_max = call.limits().trace_bytes as usize;
     if bytes_max == 0 {
@@ -87,7 +87,8 @@ fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
     Ok(TraceOptions { geth, bytes_max })
 }
 
-/// Runs `trace`, and cancels it after the option `timeout`. The request's own deadline holds in any case.
+/// Runs `trace`, cancels it when the client's `timeout` option expires, and converts its errors. The request's own
+/// deadline still applies.
 fn bounded<T>(
     call: &Call<'_>,
     options: &TraceOptions,
@@ -116,13 +117,13 @@ fn bounded<T>(
             options.bytes_max
         )),
         TraceError::Call(failure) => failure.into(),
-        // geth's words. After any other cancellation no client is waiting.
+        // This is go-ethereum's wording. After any other kind of cancellation, no client is waiting for the response.
         TraceError::Backend(BackendError::Cancelled) => RpcError::new(SERVER, "execution timeout"),
         TraceError::Backend(error) => error.into(),
     })
 }
 
-/// A duration as Go writes it: numbers, each with its unit.
+/// Parses a duration in Go's syntax, such as `500ms` or `1m30s`.
 fn duration(mut text: &str) -> Option<Duration> {
     let is_digit = |character: char| character.is_ascii_digit() || character == '.';
     let mut seconds = 0.0;

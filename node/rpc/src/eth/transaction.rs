@@ -1,4 +1,4 @@
-//! Transactions and receipts.
+//! The Ethereum methods that look up transactions and receipts.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::session::{Answer, Call, Session};
 use crate::types::Quantity;
 use crate::work::Params;
 
-/// The transaction that a call names by its hash, with its location in a block; without one while it waits in the pool.
+/// Looks up the transaction whose hash is the first parameter. The location is `None` if it is still in the pool.
 fn find(call: &Call<'_>) -> Result<Option<(RecoveredTransaction, Option<TransactionLocation>)>, RpcError> {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
@@ -27,7 +27,7 @@ fn find(call: &Call<'_>) -> Result<Option<(RecoveredTransaction, Option<Transact
     Ok(mined.or_else(|| pending.map(|pending| (pending, None))))
 }
 
-/// `eth_getTransactionByHash`: also what still waits in the pool.
+/// Handles `eth_getTransactionByHash`, for both committed and pooled transactions.
 pub(super) fn by_hash(call: &Call<'_>) -> Answer {
     let found = find(call)?;
     call.answer(
@@ -37,7 +37,7 @@ pub(super) fn by_hash(call: &Call<'_>) -> Answer {
     )
 }
 
-/// `eth_getTransactionByBlockHashAndIndex`, `eth_getTransactionByBlockNumberAndIndex`.
+/// Handles `eth_getTransactionByBlockHashAndIndex` and `eth_getTransactionByBlockNumberAndIndex`.
 pub(super) fn by_index(call: &Call<'_>) -> Answer {
     let Quantity(index) = call.arguments.required(1, "index")?;
     let view = requested_block(call, &*call.group()?)?;
@@ -45,13 +45,14 @@ pub(super) fn by_index(call: &Call<'_>) -> Answer {
     call.answer(&view.as_ref().and_then(|view| TransactionObject::of_block(view, index)))
 }
 
-/// `eth_getRawTransactionByHash`, `debug_getRawTransaction`.
+/// Handles `eth_getRawTransactionByHash` and `debug_getRawTransaction`: returns a transaction's signed bytes.
 pub(super) fn raw_by_hash(call: &Call<'_>) -> Answer {
     let found = find(call)?;
     call.answer(&found.as_ref().map(|(recovered, _)| recovered.transaction.raw()))
 }
 
-/// `eth_getRawTransactionByBlockHashAndIndex`, `eth_getRawTransactionByBlockNumberAndIndex`.
+/// Handles `eth_getRawTransactionByBlockHashAndIndex` and `eth_getRawTransactionByBlockNumberAndIndex`: returns a
+/// transaction's signed bytes.
 pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
     let Quantity(index) = call.arguments.required(1, "index")?;
     let view = requested_block(call, &*call.group()?)?;
@@ -63,7 +64,8 @@ pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
     call.answer(&raw)
 }
 
-/// `eth_getTransactionReceipt`: null until mined; an error only when the pool has dropped it. Runs after [`wait_for_receipts`].
+/// Handles `eth_getTransactionReceipt`, after [`wait_for_receipts`] has run. Returns null until the transaction is
+/// committed, and an error if the pool has dropped it.
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;

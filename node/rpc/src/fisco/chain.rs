@@ -1,4 +1,4 @@
-//! Blocks and what they add up to.
+//! The FISCO methods that read blocks, headers, transaction counts and contract code.
 
 use althing_types::Address;
 use serde::Serialize;
@@ -10,18 +10,18 @@ use crate::fisco::parameters::{block, group, header, height, height_of_hash};
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
-/// `getBlockNumber`.
+/// Handles FISCO's `getBlockNumber`: returns the height of the newest block.
 pub(super) fn number(call: &Call<'_>) -> Answer {
     call.answer(&Quantity(group(call)?.head().height))
 }
 
-/// `getBlockByNumber`.
+/// Handles FISCO's `getBlockByNumber`: returns a block with its sealers and their signatures.
 pub(super) fn by_number(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     answer(call, &*group, height(call, 1, &*group)?)
 }
 
-/// `getBlockByHash`.
+/// Handles FISCO's `getBlockByHash`: returns a block with its sealers and their signatures.
 pub(super) fn by_hash(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     answer(call, &*group, height_of_hash(call, 1, &*group)?)
@@ -41,13 +41,13 @@ fn answer(call: &Call<'_>, group: &dyn GroupBackend, height: u64) -> Answer {
     ))
 }
 
-/// `getBlockHeaderByNumber`.
+/// Handles FISCO's `getBlockHeaderByNumber`: returns a header, optionally with the sealers' signatures.
 pub(super) fn header_by_number(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     answer_header(call, &*group, height(call, 1, &*group)?)
 }
 
-/// `getBlockHeaderByHash`.
+/// Handles FISCO's `getBlockHeaderByHash`: returns a header, optionally with the sealers' signatures.
 pub(super) fn header_by_hash(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     answer_header(call, &*group, height_of_hash(call, 1, &*group)?)
@@ -61,7 +61,7 @@ fn answer_header(call: &Call<'_>, group: &dyn GroupBackend, height: u64) -> Answ
     call.answer(&HeaderObject::new(&view, &sealers, certificate.as_ref(), signed))
 }
 
-/// `getBlockHashByNumber`.
+/// Handles FISCO's `getBlockHashByNumber`: returns the hash of the block at a height.
 pub(super) fn hash_by_number(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     call.answer(&header(&*group, height(call, 1, &*group)?)?.hash)
@@ -75,7 +75,7 @@ struct TotalsObject {
     failed_tx_sum: Quantity,
 }
 
-/// `getTotalTransactionCount`.
+/// Handles FISCO's `getTotalTransactionCount`: returns the total and failed numbers of transactions in the chain.
 pub(super) fn totals(call: &Call<'_>) -> Answer {
     let totals = group(call)?.totals();
     call.answer(&TotalsObject {
@@ -85,7 +85,7 @@ pub(super) fn totals(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `getCode`.
+/// Handles FISCO's `getCode`: returns a contract's code as of the newest block.
 pub(super) fn code(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let address: Address = call.arguments.required(1, "address")?;

@@ -1,4 +1,4 @@
-//! FISCO's error codes.
+//! Builds JSON-RPC errors with the codes and messages that FISCO's clients expect.
 
 use althing_types::rpc_code::{GROUP_MISSING, INTERNAL, NOT_IN_GROUP, NOT_ON_ALLOWLIST, NOT_READY};
 use althing_types::text::shortened;
@@ -7,22 +7,23 @@ use crate::backend::{BackendError, GroupUnavailable, SubmitError};
 use crate::error::RpcError;
 use crate::fisco::result::{refusal_status, status_name};
 
-/// No block has that hash.
+/// FISCO's error code for an unknown block hash.
 const BLOCK_HASH_MISSING: i32 = -40003;
-/// No block has that number.
+/// FISCO's error code for a block number above the head.
 const BLOCK_NUMBER_MISSING: i32 = -40004;
-/// The block has no such transaction.
+/// FISCO's error code for a transaction index that is out of range.
 const TRANSACTION_INDEX: i32 = -40005;
-/// A call must name who calls.
+/// FISCO's error code for a `call` without a `from` address.
 const CALL_WITHOUT_FROM: i32 = -40006;
-/// This consensus has no views.
+/// FISCO's error code for `getPbftView` in a group whose consensus has no views.
 const NO_VIEW: i32 = -40007;
-/// No such system configuration key.
+/// FISCO's error code for an unknown system configuration key.
 const SYSTEM_CONFIG: i32 = -40008;
-/// A batch of receipts begins beyond the last one.
+/// The error code for a range of receipts that starts after a block's last receipt.
 const RECEIPT_INDEX: i32 = -40099;
 
-/// The configuration forbids changing groups by RPC; also for peers, which never are.
+/// The error code for an attempt to change groups by RPC when that is disabled, or to change peers, which is never
+/// allowed.
 const NO_DYNAMIC_GROUPS: i32 = -100_001;
 
 pub(super) fn no_dynamic_groups() -> RpcError {
@@ -66,7 +67,8 @@ pub(super) fn backend(error: BackendError) -> RpcError {
     }
 }
 
-/// Converts a pool refusal. The message has FISCO's status name and the found and accepted values; the data is the status number.
+/// Converts the pool's rejection of a transaction to a FISCO error. The message starts with FISCO's status name, and
+/// `data` is the status number.
 pub(crate) fn refused(why: &SubmitError) -> RpcError {
     match refusal_status(why) {
         None => RpcError::new(NOT_READY, why.to_string()),

@@ -37,7 +37,8 @@ fn lifecycle<'a>(call: &'a Call<'_>) -> Result<&'a dyn GroupLifecycle, RpcError>
         .ok_or_else(error::no_dynamic_groups)
 }
 
-/// The group that the first parameter names; else the answer to it.
+/// Parses the group id in the first parameter. The outer error is for a malformed parameter, and the inner one is
+/// FISCO's response to an id that is out of range.
 fn group(call: &Call<'_>) -> Result<Result<GroupId, LifecycleAnswer>, RpcError> {
     let asked @ Decimal(number) = call.arguments.required(0, "groupID")?;
     Ok(asked.group().ok_or_else(|| {
@@ -55,33 +56,34 @@ fn change(call: &Call<'_>, act: impl FnOnce(&dyn GroupLifecycle, GroupId) -> Lif
     call.answer(&AnswerObject::from(answer))
 }
 
-/// `generateGroup`.
+/// Handles FISCO's `generateGroup`: creates a group's files on this node, without starting it.
 pub(super) fn generate(call: &Call<'_>) -> Answer {
     let asked: Value = call.arguments.required(1, "{timestamp, sealers}")?;
     change(call, |lifecycle, group| lifecycle.generate(group, &asked))
 }
 
-/// `startGroup`.
+/// Handles FISCO's `startGroup`: starts a created or stopped group on this node.
 pub(super) fn start(call: &Call<'_>) -> Answer {
     change(call, |lifecycle, group| lifecycle.start(group))
 }
 
-/// `stopGroup`.
+/// Handles FISCO's `stopGroup`: stops a group on this node until it is started again.
 pub(super) fn stop(call: &Call<'_>) -> Answer {
     change(call, |lifecycle, group| lifecycle.stop(group))
 }
 
-/// `removeGroup`.
+/// Handles FISCO's `removeGroup`: marks a stopped group as removed, keeping its data.
 pub(super) fn remove(call: &Call<'_>) -> Answer {
     change(call, |lifecycle, group| lifecycle.remove(group))
 }
 
-/// `recoverGroup`.
+/// Handles FISCO's `recoverGroup`: undoes `removeGroup`.
 pub(super) fn recover(call: &Call<'_>) -> Answer {
     change(call, |lifecycle, group| lifecycle.recover(group))
 }
 
-/// `queryGroupStatus`, which needs no administrator. The reason can name files of the node, so only administrators get it.
+/// Handles FISCO's `queryGroupStatus`: returns whether a group is running, stopped or removed. Ordinary clients may
+/// call it, but only administrators get the explanation, which can name the node's files.
 pub(super) fn status(call: &Call<'_>) -> Answer {
     let lifecycle = lifecycle(call)?;
     let group = match group(call)? {

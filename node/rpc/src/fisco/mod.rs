@@ -1,5 +1,5 @@
-//! FISCO BCOS 2.x methods, positional parameters, the group first: those that read, the one that sends a transaction, and those that change
-//! what groups a node runs.
+//! The handlers of the JSON-RPC methods of FISCO BCOS 2.x, which read the ledger, submit transactions and manage
+//! groups. Parameters are positional, and the first is usually the group id.
 
 mod chain;
 mod error;
@@ -22,7 +22,7 @@ pub(crate) use pushed::Submitted;
 
 use crate::work::Work::{self, Async, Compute, Now, Read};
 
-/// The methods about the node, and how each is answered.
+/// The names and handlers of the FISCO methods that concern the node rather than a group.
 pub(crate) static OF_NODE: &[(&str, Work)] = &[
     ("getClientVersion", Now(node::client_version)),
     ("getGroupList", Now(node::group_list)),
@@ -34,7 +34,7 @@ pub(crate) static OF_NODE: &[(&str, Work)] = &[
     ("erasePeers", Now(node::change_peers)),
 ];
 
-/// The methods about the group in the first parameter.
+/// The names and handlers of the FISCO methods that take a group id as their first parameter.
 pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("getGroupPeers", Now(node::group_peers)),
     ("getSealerList", Now(node::sealers)),
@@ -77,7 +77,7 @@ pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("queryGroupStatus", Read(lifecycle::status)),
 ];
 
-/// The methods for administrators.
+/// The names and handlers of the FISCO methods that only administrators may call.
 pub(crate) static ADMINISTRATIVE: &[(&str, Work)] = &[
     ("generateGroup", Read(lifecycle::generate)),
     ("startGroup", Read(lifecycle::start)),

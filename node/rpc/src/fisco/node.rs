@@ -1,4 +1,4 @@
-//! Node, peers, members.
+//! The FISCO methods that describe the node, its peers and a group's members.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::fisco::error;
 use crate::fisco::parameters::group;
 use crate::session::{Answer, Call};
 
-/// The FISCO BCOS release whose interface this is; its SDKs choose their formats by it.
+/// The FISCO BCOS version that the node reports as its own. FISCO's SDKs select their formats by it.
 pub(crate) const FISCO_VERSION: &str = "2.11.0";
 
 #[derive(Serialize)]
@@ -33,7 +33,7 @@ struct VersionObject {
     git_commit: String,
 }
 
-/// `getClientVersion`.
+/// Handles FISCO's `getClientVersion`: returns version and build information.
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
     let facts = call.session.context.node.client_version();
     call.answer(&VersionObject {
@@ -48,14 +48,15 @@ pub(super) fn client_version(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `getGroupList`, without the groups that refuse the client.
+/// Handles FISCO's `getGroupList`: returns the running groups that this client may read.
 pub(super) fn group_list(call: &Call<'_>) -> Answer {
     let verdicts = call.session.verdicts();
     let admitting = verdicts.filter_map(|(id, verdict)| verdict.is_ok().then_some(id));
     call.answer(&admitting.collect::<Vec<_>>())
 }
 
-/// `getNodeIDList`: this node and its peers. The group that it names does not matter.
+/// Handles FISCO's `getNodeIDList`: returns the IDs of this node and all connected peers. The group parameter is
+/// ignored.
 pub(super) fn node_ids(call: &Call<'_>) -> Answer {
     let node = &call.session.context.node;
     let peers = node.peers().into_iter().map(|peer| peer.node_id);
@@ -92,40 +93,42 @@ impl From<PeerInfo> for PeerObject {
     }
 }
 
-/// `getPeers`. The group that it names does not matter.
+/// Handles FISCO's `getPeers`: describes all connected peers. The group parameter is ignored.
 pub(super) fn peers(call: &Call<'_>) -> Answer {
     let peers = call.session.context.node.peers();
     call.answer(&peers.into_iter().map(PeerObject::from).collect::<Vec<_>>())
 }
 
-/// `getNodeInfo`.
+/// Handles FISCO's `getNodeInfo`: returns this node's identity, address and topics.
 pub(super) fn own(call: &Call<'_>) -> Answer {
     call.answer(&PeerObject::from(call.session.context.node.own()))
 }
 
-/// `queryPeers`.
+/// Handles FISCO's `queryPeers`: returns the configured peer addresses.
 pub(super) fn configured_peers(call: &Call<'_>) -> Answer {
     call.answer(&call.session.context.node.configured_peers())
 }
 
-/// `addPeers` and `erasePeers`. An error, because an application that ignores a code in the result would believe that it had succeeded.
+/// Rejects FISCO's `addPeers` and `erasePeers`, which are not supported. It returns a JSON-RPC error, because an
+/// application might overlook a failure code in the result.
 pub(super) fn change_peers(_: &Call<'_>) -> Answer {
     Err(error::no_dynamic_peers())
 }
 
-/// `getGroupPeers`: all members, ascending, whether they are connected or not.
+/// Handles FISCO's `getGroupPeers`: returns all sealers and observers in ascending order, whether connected or not.
 pub(super) fn group_peers(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let members: BTreeSet<NodeId> = group.sealers().into_iter().chain(group.observers()).collect();
     call.answer(&members)
 }
 
-/// `getSealerList`; also `getEpochSealersList`, since every sealer votes on every block.
+/// Handles FISCO's `getSealerList` and `getEpochSealersList`. Both return all sealers, because every sealer votes on
+/// every block.
 pub(super) fn sealers(call: &Call<'_>) -> Answer {
     call.answer(&group(call)?.sealers())
 }
 
-/// `getObserverList`.
+/// Handles FISCO's `getObserverList`: returns the group's non-voting members.
 pub(super) fn observers(call: &Call<'_>) -> Answer {
     call.answer(&group(call)?.observers())
 }

@@ -1,4 +1,4 @@
-//! Blocks, transactions and receipts as FISCO's SDKs read them.
+//! The JSON forms of blocks, transactions and receipts for FISCO's SDKs.
 
 use alloy_consensus::{Transaction as _, TxEnvelope};
 use althing_types::query::TransactionLocation;
@@ -13,7 +13,7 @@ use crate::backend::{BlockView, GroupInfo, HeaderView, MinedReceipt};
 use crate::fisco::result::status_name;
 use crate::types::Quantity;
 
-/// The fields that blocks and headers share.
+/// The JSON fields that FISCO's block and header objects have in common.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct HeaderFields<'a> {
@@ -62,10 +62,11 @@ impl<'a> HeaderFields<'a> {
     }
 }
 
+/// A block header in FISCO's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct HeaderObject<'a> {
-    /// A JSON number here, and a quantity in a block.
+    /// The block's height. FISCO writes it as a JSON number in a header, but as a hex string in a block.
     number: u64,
     #[serde(flatten)]
     fields: HeaderFields<'a>,
@@ -74,7 +75,8 @@ pub(super) struct HeaderObject<'a> {
 }
 
 impl<'a> HeaderObject<'a> {
-    /// A header with the sealers of its height and, if `signed`, its certificate.
+    /// Creates the JSON form of a header with its list of sealers. The certificate's signatures are included if
+    /// `signed` is set.
     pub(super) fn new(
         view: &'a HeaderView,
         sealers: &'a [NodeId],
@@ -89,6 +91,7 @@ impl<'a> HeaderObject<'a> {
     }
 }
 
+/// A block in FISCO's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct BlockObject<'a> {
@@ -122,7 +125,8 @@ enum Transactions<'a> {
 }
 
 impl<'a> BlockObject<'a> {
-    /// A block with the sealers of its height and its certificate.
+    /// Creates the JSON form of a block with its sealers and their signatures. It has complete transactions if `full`
+    /// is set, and otherwise only their hashes.
     pub(super) fn new(
         view: &'a BlockView,
         sealers: &'a [NodeId],
@@ -148,6 +152,7 @@ impl<'a> BlockObject<'a> {
     }
 }
 
+/// A transaction in FISCO's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct TransactionObject<'a> {
@@ -177,7 +182,7 @@ struct Signature {
     v: V,
 }
 
-/// The parity of a signature that its key is recovered from, or the key beside it.
+/// The `v` field of a signature in FISCO's JSON: the recovery bit, or the signer's public key in the SM edition.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum V {
@@ -213,7 +218,7 @@ impl Signature {
 }
 
 impl<'a> TransactionObject<'a> {
-    /// A transaction of the pool, or one with its location.
+    /// Creates the JSON form of a transaction. `location` is `None` while it is still in the pool.
     pub(super) fn new(
         recovered: &'a RecoveredTransaction,
         location: Option<TransactionLocation>,
@@ -222,7 +227,7 @@ impl<'a> TransactionObject<'a> {
         Self::build(&recovered.transaction, recovered.sender, location, info)
     }
 
-    /// The transaction at a position of a block.
+    /// Creates the JSON form of the transaction at `index` in a block, or returns `None` if the index is out of range.
     pub(super) fn of_block(view: &'a BlockView, index: u64, info: &GroupInfo) -> Option<Self> {
         let position = usize::try_from(index).ok()?;
         let transaction = view.block.transactions.get(position)?;
@@ -237,7 +242,8 @@ impl<'a> TransactionObject<'a> {
         Some(Self::build(transaction, sender, Some(location), info))
     }
 
-    /// An Ethereum transaction has no block limit and no extra data; FISCO's SDKs expect the fields.
+    /// Builds FISCO's JSON form for a transaction of either format. An Ethereum transaction gets a zero `blockLimit`
+    /// and empty `extraData`, because the SDKs require these fields.
     fn build(
         transaction: &'a althing_types::Transaction,
         from: Address,
@@ -286,6 +292,7 @@ impl<'a> TransactionObject<'a> {
     }
 }
 
+/// A receipt in FISCO's JSON form.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ReceiptObject<'a> {
@@ -314,7 +321,7 @@ struct LogObject<'a> {
     data: &'a Bytes,
 }
 
-/// The events of a receipt.
+/// Serialises the logs of a receipt in FISCO's JSON form.
 pub(super) struct Logs<'a>(pub(super) &'a [Log]);
 
 impl Serialize for Logs<'_> {
@@ -328,7 +335,7 @@ impl Serialize for Logs<'_> {
 }
 
 impl<'a> ReceiptObject<'a> {
-    /// A receipt in the block with this state root.
+    /// Creates the JSON form of a receipt. `root` is the state root of its block.
     pub(super) fn new(mined: &'a MinedReceipt, root: B256) -> Self {
         let transaction = &mined.mined.recovered.transaction;
         let location = mined.mined.location;

@@ -1,4 +1,5 @@
-//! FISCO's parameters: a group as a number, a block number as hex or decimal text.
+//! Parses the parameters of FISCO's methods, and looks up the groups and blocks that they name. Failures have FISCO's
+//! error codes.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,26 +15,27 @@ use crate::fisco::error;
 use crate::session::Call;
 use crate::types::Quantity;
 
-/// The group that the first parameter names.
+/// Returns the group whose id is the first parameter. Fails if it is unavailable or the client may not read it.
 pub(crate) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> {
     let group = call.session.group_of(group_id(call)?);
     group.map_err(|why| call.session.explain(why, error::group))
 }
 
-/// The group id in the first parameter.
+/// Parses the first parameter as a group id.
 pub(super) fn group_id(call: &Call<'_>) -> Result<GroupId, RpcError> {
     let number: Decimal = call.arguments.required(0, "groupID")?;
     number.group().ok_or_else(|| error::no_group(number.0))
 }
 
-/// The id in the first parameter, if it is one. It reads no further, and accepts what [`group`] accepts.
+/// Returns the group id in the first parameter, if it is valid, without parsing the other parameters. It accepts the
+/// same forms as [`group`].
 pub(crate) fn named_group(params: Option<&str>) -> Option<GroupId> {
     let first = params?.trim_start().strip_prefix('[')?;
     let number = Decimal::deserialize(&mut serde_json::Deserializer::from_str(first));
     number.ok()?.group()
 }
 
-/// The height that a parameter names.
+/// Parses the parameter at `index` as a block height. Fails if it is above the head.
 pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     let Decimal(height) = call.arguments.required(index, "blockNumber")?;
     if height <= group.head().height {
@@ -44,7 +46,7 @@ pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) ->
     }
 }
 
-/// The height of the block whose hash a parameter gives.
+/// Returns the height of the block whose hash is the parameter at `index`. Fails if the hash is unknown.
 pub(super) fn height_of_hash(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     let hash: B256 = call.arguments.required(index, "blockHash")?;
     group
@@ -53,7 +55,7 @@ pub(super) fn height_of_hash(call: &Call<'_>, index: usize, group: &dyn GroupBac
         .ok_or_else(|| error::no_block_hash(hash))
 }
 
-/// A block that exists.
+/// Returns the block at `height`, or FISCO's error if there is none.
 pub(super) fn block(group: &dyn GroupBackend, height: u64) -> Result<BlockView, RpcError> {
     group
         .block(height)
@@ -61,19 +63,20 @@ pub(super) fn block(group: &dyn GroupBackend, height: u64) -> Result<BlockView, 
         .ok_or_else(|| error::no_block_number(height))
 }
 
-/// The header of a block that exists.
+/// Returns the header at `height`, or FISCO's error if there is none.
 pub(super) fn header(group: &dyn GroupBackend, height: u64) -> Result<HeaderView, RpcError> {
     let found = group.header(height).map_err(error::backend)?;
     found.ok_or_else(|| error::no_block_number(height))
 }
 
-/// The receipts of a block that exists.
+/// Returns the receipts of the block at `height`, or FISCO's error if there is no such block.
 pub(super) fn receipts(group: &dyn GroupBackend, height: u64) -> Result<Arc<Vec<Receipt>>, RpcError> {
     let found = group.receipts(height).map_err(error::backend)?;
     found.ok_or_else(|| error::no_block_number(height))
 }
 
-/// The receipt of the transaction that the second parameter names; an error if the pool has dropped it.
+/// Returns the receipt of the transaction whose hash is the second parameter, or `None` if it is not committed. Fails
+/// if the pool has dropped the transaction.
 pub(super) fn mined_receipt(call: &Call<'_>, group: &dyn GroupBackend) -> Result<Option<MinedReceipt>, RpcError> {
     let hash: B256 = call.arguments.required(1, "transactionHash")?;
     match group.receipt(&hash).map_err(error::backend)? {
@@ -84,12 +87,12 @@ pub(super) fn mined_receipt(call: &Call<'_>, group: &dyn GroupBackend) -> Result
     }
 }
 
-/// A number: JSON, decimal text, or hex text with `0x`.
+/// A numeric parameter, which may be a JSON number, a decimal string or a `0x`-prefixed hex string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Decimal(pub(crate) u64);
 
 impl Decimal {
-    /// The group with this number, if there can be one.
+    /// Converts the number to a group id, or returns `None` if it is out of range.
     pub(crate) fn group(self) -> Option<GroupId> {
         GroupId::try_from(u32::try_from(self.0).ok()?).ok()
     }

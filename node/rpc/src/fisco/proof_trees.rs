@@ -1,4 +1,5 @@
-//! The Merkle trees behind FISCO's proofs, built once for all proofs of a block.
+//! Caches the Merkle trees from which FISCO's transaction and receipt proofs are generated, so that all proofs of a
+//! block share them.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -13,9 +14,10 @@ use crate::backend::GroupBackend;
 use crate::error::RpcError;
 use crate::fisco::error;
 
-/// The trees of a block of 1,000 transactions take 68 kB.
+/// The number of blocks whose Merkle trees are cached. Those of a block with 1,000 transactions take 68 kB.
 const BLOCKS_KEPT: NonZeroUsize = NonZeroUsize::new(16).expect("sixteen is not zero");
 
+/// The Merkle trees over one block's transactions and receipts, with its state root.
 #[derive(Debug)]
 pub(super) struct BlockTrees {
     pub(super) state_root: B256,
@@ -23,10 +25,11 @@ pub(super) struct BlockTrees {
     pub(super) receipts: ProofTree,
 }
 
-/// Locked while the trees are built, so that requests for the same block wait for one result.
+/// The cache entry for one block's Merkle trees. It is locked while they are built, so that concurrent requests share
+/// one result.
 type Entry = Arc<Mutex<Option<Arc<BlockTrees>>>>;
 
-/// The trees of the blocks that proofs were last asked for, by block hash.
+/// An LRU cache of blocks' Merkle trees, by block hash.
 #[derive(Debug)]
 pub(crate) struct ProofTrees(Mutex<LruCache<B256, Entry>>);
 

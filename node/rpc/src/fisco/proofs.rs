@@ -1,4 +1,4 @@
-//! Transactions and receipts with the proofs that lead to their block's roots.
+//! The FISCO methods that return a transaction or receipt with a Merkle proof of its inclusion in a block.
 
 use alloy_primitives::hex;
 use althing_types::query::TransactionLocation;
@@ -11,7 +11,7 @@ use crate::fisco::objects::{ReceiptObject, TransactionObject};
 use crate::fisco::parameters::{group, mined_receipt};
 use crate::session::{Answer, Call, Session};
 
-/// Verifiers join the texts, so they have no `0x`.
+/// One level of a Merkle proof in FISCO's JSON form. The hex strings have no `0x`, because verifiers concatenate them.
 #[derive(Serialize)]
 struct StepObject {
     left: Vec<String>,
@@ -35,7 +35,8 @@ struct ProvenTransaction<'a> {
     tx_proof: Vec<StepObject>,
 }
 
-/// `getTransactionByHashWithProof`: null when it is in no block.
+/// Handles FISCO's `getTransactionByHashWithProof`: returns a transaction with its Merkle proof, or null if it is not
+/// committed.
 pub(super) fn transaction(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let hash: B256 = call.arguments.required(1, "transactionHash")?;
@@ -56,7 +57,8 @@ struct ProvenReceipt<'a> {
     receipt_proof: Vec<StepObject>,
 }
 
-/// `getTransactionReceiptByHashWithProof`: null when it is in no block.
+/// Handles FISCO's `getTransactionReceiptByHashWithProof`: returns a receipt with its Merkle proof, or null if the
+/// transaction is not committed.
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let Some(mined) = mined_receipt(call, &*group)? else {
@@ -79,8 +81,9 @@ struct ReceiptWithProofs<'a> {
     receipt_proof: Vec<StepObject>,
 }
 
-/// A receipt with `txProof` and `receiptProof` among its fields, as FISCO pushes it after `sendRawTransactionAndGetProof`. The first
-/// call for a block reads all its receipts, so this belongs on a blocking thread.
+/// Serialises a receipt with the fields `txProof` and `receiptProof`, as FISCO pushes it after
+/// `sendRawTransactionAndGetProof`. Call it on a blocking thread, because the first call for a block reads all its
+/// receipts.
 pub(crate) fn receipt_with_proofs(session: &Session, group: &dyn GroupBackend, mined: &MinedReceipt) -> Answer {
     let location = &mined.mined.location;
     let trees = session.context.proof_trees.of(group, location)?;

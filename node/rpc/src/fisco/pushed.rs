@@ -1,4 +1,5 @@
-//! The receipts that the channel pushes: of a committed transaction, or with FISCO's status for one that no block has.
+//! Builds the receipts that are pushed to channel clients. A transaction that was rejected or dropped gets a synthetic
+//! receipt with one of FISCO's error statuses.
 
 use althing_types::{Address, B256, Bloom};
 use serde_json::json;
@@ -17,15 +18,16 @@ const INVALID_NONCE: u32 = 6;
 const BLOCK_LIMIT_CHECK_FAIL: u32 = 16;
 const TRANSACTION_REFUSED: u32 = 29;
 
-/// A transaction that was handed to the pool.
+/// A transaction that a channel client has submitted, with what is needed to build its receipt later.
 #[derive(Clone, Debug)]
 pub(crate) struct Submitted {
     pub(crate) hash: B256,
-    /// Known if it has FISCO's format and was seen in the pool.
+    /// The expiry height of a FISCO transaction. `None` for an Ethereum transaction, or if it was not found in the
+    /// pool.
     block_limit: Option<u64>,
-    /// FISCO's status and the reason, if the pool refused it.
+    /// FISCO's status code and the reason, if the pool rejected the transaction.
     refusal: Option<(u32, String)>,
-    /// Whether its receipt carries the Merkle proofs.
+    /// Whether the client asked for Merkle proofs in the receipt.
     with_proofs: bool,
 }
 
@@ -40,7 +42,8 @@ impl Submitted {
         }
     }
 
-    /// None where FISCO has no status: the group takes no transactions at all.
+    /// Creates the record of a transaction that the pool rejected. Returns `None` if the group is not ready, for which
+    /// FISCO has no receipt status.
     pub(crate) fn refused(group: &dyn GroupBackend, raw: &[u8], why: &SubmitError) -> Option<Self> {
         Some(Self {
             refusal: Some((refusal_status(why)?, why.to_string())),
@@ -50,12 +53,14 @@ impl Submitted {
         })
     }
 
-    /// Whether its receipt can be written. The pool forgets a committed transaction only after the ledger has it.
+    /// Returns whether the transaction was rejected or has left the pool, so that its receipt can be built. A committed
+    /// transaction leaves the pool only after it is in the ledger.
     pub(crate) fn is_decided(&self, group: &dyn GroupBackend) -> bool {
         self.refusal.is_some() || group.pending_transaction(&self.hash).is_none()
     }
 
-    /// The JSON of its receipt. There always is one, because the SDK waits for nothing else.
+    /// Returns the receipt to push, as JSON. Every failure becomes a synthetic receipt with an error status, because
+    /// the SDK waits for nothing else.
     pub(crate) fn receipt(&self, session: &Session, group: &dyn GroupBackend) -> String {
         let (status, message) = match &self.refusal {
             Some(refusal) => refusal.clone(),
@@ -78,7 +83,7 @@ impl Submitted {
         receipt.to_string()
     }
 
-    /// The pushed receipt, if a block has the transaction.
+    /// Returns the transaction's receipt as JSON, or `None` if it is not in a block.
     fn committed(&self, session: &Session, group: &dyn GroupBackend) -> Result<Option<String>, RpcError> {
         // The transaction has just left the pool, so the old blocks that this node may lack do not matter.
         if group.height_of_transaction(&self.hash)?.is_none() {

@@ -1,4 +1,4 @@
-//! A range of a block's receipts in one answer.
+//! The FISCO methods that return a range of a block's receipts in one response, optionally compressed.
 
 use std::io::Write as _;
 
@@ -33,7 +33,7 @@ struct BlockInfo {
     receipts_count: Quantity,
 }
 
-/// FISCO leaves out the input, the bloom and what the block's fields say.
+/// A receipt in a batch response. As in FISCO, it omits the input, the Bloom filter and the block's own fields.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ShortReceipt<'a> {
@@ -48,19 +48,19 @@ struct ShortReceipt<'a> {
     transaction_index: Quantity,
 }
 
-/// `getBatchReceiptsByBlockNumberAndRange`.
+/// Handles FISCO's `getBatchReceiptsByBlockNumberAndRange`: returns a range of the receipts of the block at a height.
 pub(super) fn by_number(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     answer(call, &*group, height(call, 1, &*group)?)
 }
 
-/// `getBatchReceiptsByBlockHashAndRange`.
+/// Handles FISCO's `getBatchReceiptsByBlockHashAndRange`: returns a range of the receipts of the block with a hash.
 pub(super) fn by_hash(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     answer(call, &*group, height_of_hash(call, 1, &*group)?)
 }
 
-/// The most receipts that are asked for; -1 means all.
+/// Parses the maximum number of receipts to return. A missing parameter or -1 means all.
 fn count(call: &Call<'_>) -> Result<u64, RpcError> {
     let given: Option<serde_json::Value> = call.arguments.optional(3, "count")?;
     let Some(given) = given.filter(|given| *given != "-1" && *given != -1) else {

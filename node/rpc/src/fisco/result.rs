@@ -1,4 +1,5 @@
-//! FISCO's numbers of what becomes of a transaction, and their names: in receipts up to 32, from a pool that refuses also above 10000.
+//! FISCO's transaction status codes and their names. Receipts use 0 to 32, and rejections by the pool also use codes
+//! from 10000.
 
 use crate::backend::SubmitError;
 
@@ -38,7 +39,7 @@ const NAMES: [&str; 33] = [
     "NotEnoughRemainGas",
 ];
 
-/// Names from [`ALREADY_KNOWN`] on.
+/// The names of FISCO's status codes for rejections by the pool, starting at the code [`ALREADY_KNOWN`].
 const POOL_NAMES: [&str; 6] = [
     "AlreadyKnown",
     "AlreadyInChain",
@@ -49,7 +50,7 @@ const POOL_NAMES: [&str; 6] = [
 ];
 const ALREADY_KNOWN: u32 = 10_000;
 
-/// The name of a status.
+/// Returns FISCO's name for a transaction status code, or `Unknown`.
 pub(super) fn status_name(status: u32) -> &'static str {
     let named = |names: &[&'static str], index: u32| names.get(usize::try_from(index).ok()?).copied();
     let found = match status.checked_sub(ALREADY_KNOWN) {
@@ -59,7 +60,7 @@ pub(super) fn status_name(status: u32) -> &'static str {
     found.unwrap_or("Unknown")
 }
 
-/// The status of a transaction that the pool refused; none where the group takes none at all.
+/// Returns FISCO's status code for a rejection by the pool, or `None` for a group that is not ready, which has no code.
 pub(super) const fn refusal_status(error: &SubmitError) -> Option<u32> {
     Some(match error {
         SubmitError::IntrinsicGas { .. } => 4,

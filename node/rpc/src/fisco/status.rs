@@ -1,4 +1,4 @@
-//! Consensus, sync, system configuration.
+//! The FISCO methods that report the state of the consensus, block sync and on-chain settings.
 
 use althing_types::genesis::ConsensusKind;
 use althing_types::{B256, NodeId};
@@ -11,15 +11,16 @@ use crate::fisco::parameters::{group, group_id};
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
-/// FISCO numbers a protocol `group << 16 | module`; these are its module numbers of PBFT, block sync and Raft.
+/// FISCO's module number for PBFT. Status responses report a `protocolId` of `group << 16 | module`.
 const MODULE_PBFT: u32 = 8;
 const MODULE_SYNC: u32 = 9;
 const MODULE_RAFT: u32 = 11;
 
-/// The index FISCO shows of a node that does not seal.
+/// The `node_index` that FISCO reports for a node that is not a sealer.
 const OBSERVER_INDEX: u64 = u16::MAX as u64;
 
-/// `getPbftView`: the pulse, not the real view.
+/// Handles FISCO's `getPbftView`. It returns a number that rises while the node is healthy (see `SyntheticViews`)
+/// instead of the real view, and fails for Raft.
 pub(super) fn pbft_view(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let status = group.consensus_status();
@@ -29,7 +30,8 @@ pub(super) fn pbft_view(call: &Call<'_>) -> Answer {
     }
 }
 
-/// `getConsensusStatus`: this node's status, and each sealer's pulse as its view.
+/// Handles FISCO's `getConsensusStatus`: returns this node's consensus state, and a health indicator as each sealer's
+/// view (see `SyntheticViews`).
 pub(super) fn consensus(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let status = group.consensus_status();
@@ -91,7 +93,7 @@ fn own_status(group: &dyn GroupBackend, status: &ConsensusStatus) -> Map<String,
     object
 }
 
-/// A hash without `0x`.
+/// Serialises a hash as hex without the `0x` prefix.
 struct BareHash(B256);
 
 impl Serialize for BareHash {
@@ -124,7 +126,8 @@ struct PeerObject {
     node_id: NodeId,
 }
 
-/// `getSyncStatus`.
+/// Handles FISCO's `getSyncStatus`: returns the heights of this node and its peers. It also works while the node is
+/// joining.
 pub(super) fn sync(call: &Call<'_>) -> Answer {
     let group = call
         .session
@@ -154,7 +157,7 @@ pub(super) fn sync(call: &Call<'_>) -> Answer {
     })
 }
 
-/// `getSystemConfigByKey`.
+/// Handles FISCO's `getSystemConfigByKey`: returns the current value of an on-chain setting.
 pub(super) fn system_config(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let key: String = call.arguments.required(1, "key")?;

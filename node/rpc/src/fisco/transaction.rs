@@ -1,4 +1,4 @@
-//! Transactions, receipts, the pool, and the call that is not signed.
+//! The FISCO methods that submit and look up transactions, read receipts and the pool, and execute read-only calls.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::session::{Answer, Call, Session, json};
 use crate::types::Quantity;
 use crate::work::Params;
 
-/// `getTransactionByHash`: null when it is in no block.
+/// Handles FISCO's `getTransactionByHash`. Returns null unless the transaction is committed.
 pub(super) fn by_hash(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let hash: B256 = call.arguments.required(1, "transactionHash")?;
@@ -32,13 +32,13 @@ pub(super) fn by_hash(call: &Call<'_>) -> Answer {
     )
 }
 
-/// `getTransactionByBlockHashAndIndex`.
+/// Handles FISCO's `getTransactionByBlockHashAndIndex`. An unknown block or index is an error.
 pub(super) fn by_block_hash_and_index(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     at_index(call, &*group, height_of_hash(call, 1, &*group)?)
 }
 
-/// `getTransactionByBlockNumberAndIndex`.
+/// Handles FISCO's `getTransactionByBlockNumberAndIndex`. An unknown block or index is an error.
 pub(super) fn by_block_number_and_index(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     at_index(call, &*group, height(call, 1, &*group)?)
@@ -53,7 +53,8 @@ fn at_index(call: &Call<'_>, group: &dyn GroupBackend, height: u64) -> Answer {
     }
 }
 
-/// `getTransactionReceipt`: null when it is in no block. The third parameter is for clients that get no pushed receipts.
+/// Handles FISCO's `getTransactionReceipt`. Returns null unless the transaction is committed. An optional third
+/// parameter adds the Merkle proofs, for clients that get no pushed receipts.
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let with_proofs = call.arguments.optional(2, "withProofs")?.unwrap_or(false);
@@ -67,7 +68,8 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
     call.answer(&ReceiptObject::new(&mined, view.header.state_root))
 }
 
-/// `sendRawTransaction`: in FISCO's format or in one of Ethereum's. The answer is the hash, which promises nothing yet.
+/// Handles FISCO's `sendRawTransaction`: submits a FISCO or Ethereum transaction and returns its hash, which does not
+/// guarantee inclusion in a block.
 pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadline: Instant) -> BoxFuture<'a, Answer> {
     Box::pin(async move {
         // The parsed call borrows the request and must not be held while waiting for the pool.
@@ -87,7 +89,7 @@ pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadli
     })
 }
 
-/// `getPendingTransactions`.
+/// Handles FISCO's `getPendingTransactions`: returns the transactions in the pool.
 pub(super) fn pending(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let content = group.pool_content(None, call.limits().pool_transactions);
@@ -98,7 +100,7 @@ pub(super) fn pending(call: &Call<'_>) -> Answer {
     )
 }
 
-/// `getPendingTxSize`.
+/// Handles FISCO's `getPendingTxSize`: returns the number of transactions in the pool.
 pub(super) fn pending_size(call: &Call<'_>) -> Answer {
     let status = group(call)?.pool_status();
     call.answer(&Quantity(status.pending + status.queued))
@@ -120,7 +122,8 @@ struct CallObject {
     status: Quantity,
 }
 
-/// `call`: a failure is a status, not an error.
+/// Handles FISCO's `call`: executes a read-only call at the newest block. A revert or EVM exception is reported as a
+/// status in the result, not as a JSON-RPC error.
 pub(super) fn call(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let parameters: CallParameters = call.arguments.required(1, "call")?;

@@ -1,4 +1,4 @@
-//! Bodies of requests, and the memory that long ones share.
+//! Reads HTTP request bodies. Large bodies draw permits from a memory budget that all connections share.
 
 use althing_types::rpc_code::{OVERSIZED, UNAVAILABLE};
 use bytes::BytesMut;
@@ -12,21 +12,22 @@ use crate::http::error::{refusal, unreadable};
 use crate::limits::permits::{ClientId, Permit};
 use crate::session::ListenerContext;
 
-/// Bodies up to this length need no permit.
+/// The size up to which a request body does not count towards the shared memory budget.
 pub(crate) const SHORT_BODY_BYTES: usize = 64 << 10;
-/// Bytes of a longer body for each permit.
+/// The bytes of a large request body that one memory permit covers.
 const PERMIT_BYTES: usize = 256 << 10;
 pub(crate) const BODY_PERMITS: usize = 256;
 
-/// Commas in one request at most. The transport splits a batch before it checks its length, at 16 bytes for each entry.
+/// The maximum number of commas in a request, as a cheap bound on its JSON values. jsonrpsee splits a batch, at 16
+/// bytes per entry, before it checks the batch's length.
 pub(crate) const COMMAS_MAX: usize = 1 << 20;
 
-/// The permits that a body or a WebSocket message of this length needs.
+/// Returns the number of memory permits that a request body or message of this size needs.
 pub(crate) const fn permits_for(bytes: usize) -> usize {
     bytes.saturating_sub(SHORT_BODY_BYTES).div_ceil(PERMIT_BYTES)
 }
 
-/// Holds a request to [`COMMAS_MAX`].
+/// Rejects a request with more than [`COMMAS_MAX`] commas, which bounds its number of JSON values.
 pub(crate) fn check_commas(bytes: &[u8]) -> Result<(), RpcError> {
     if bytes.len() > COMMAS_MAX && bytes.iter().filter(|byte| **byte == b',').nth(COMMAS_MAX).is_some() {
         let message = format!("the body has more than {COMMAS_MAX} values; send smaller requests");
@@ -35,8 +36,9 @@ pub(crate) fn check_commas(bytes: &[u8]) -> Result<(), RpcError> {
     Ok(())
 }
 
-/// Reads the body of a request. Permits are acquired as bytes arrive, and held until it is answered; a short body needs none, so
-/// that it never waits for the long bodies of other clients.
+/// Buffers the body of a request, acquiring memory permits as bytes arrive. Returns the request with the permits to
+/// hold until it is answered, or an HTTP error response. A short body needs no permit, so it never waits for other
+/// clients.
 pub(crate) async fn read(
     context: &ListenerContext,
     client_id: &ClientId,

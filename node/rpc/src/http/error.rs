@@ -1,4 +1,4 @@
-//! HTTP responses for requests that never reach the JSON-RPC transport.
+//! HTTP error responses for requests that are rejected before jsonrpsee sees them.
 
 use std::io;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 
 use crate::error::RpcError;
 
-/// The body is a JSON-RPC error with a null id.
+/// Creates an HTTP response with this status, whose body is a JSON-RPC error with a null id.
 pub(crate) fn refusal(status: StatusCode, error: &RpcError) -> HttpResponse {
     let mut response = HttpResponse::new(HttpBody::from(error_json(error)));
     *response.status_mut() = status;
@@ -21,13 +21,14 @@ pub(crate) fn refusal(status: StatusCode, error: &RpcError) -> HttpResponse {
     response
 }
 
-/// The body of a refusal.
+/// Serialises an error as a JSON-RPC response with a null id.
 pub(crate) fn error_json(error: &RpcError) -> String {
     serde_json::json!({"jsonrpc": "2.0", "id": null, "error": {"code": error.code, "message": error.message}})
         .to_string()
 }
 
-/// Replaces the transport's internal error for a body without a declared length that is too long or truncated.
+/// Creates the 413 response for a streamed body that exceeds `limit` or is truncated. jsonrpsee would report an
+/// internal error instead.
 pub(crate) fn unreadable(limit: u32) -> HttpResponse {
     let error = format!("the body is longer than {limit} bytes, or its chunks are malformed");
     refusal(StatusCode::PAYLOAD_TOO_LARGE, &RpcError::new(OVERSIZED, error))

@@ -2,18 +2,18 @@
 
 use http::HeaderValue;
 
-/// Which web pages a browser lets ask this listener (CORS).
+/// The web origins from which browsers may call this listener (CORS).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Origins {
-    /// All of them, as wallets need it.
+    /// Every origin is allowed, which wallets require.
     #[default]
     Any,
-    /// These, such as `https://wallet.example`.
+    /// Only the listed origins, such as `https://wallet.example`, are allowed.
     Only(Vec<String>),
 }
 
 impl Origins {
-    /// Whether pages of this origin are allowed.
+    /// Returns whether requests with this `Origin` header are allowed.
     pub(crate) fn accept(&self, origin: &HeaderValue) -> bool {
         match self {
             Self::Any => true,

@@ -1,18 +1,18 @@
-//! The paths of a listener.
+//! Parses the URL path, which selects the group for Ethereum's methods. FISCO's methods are served at every valid path.
 
 use althing_types::GroupId;
 
 /// The group that a URL path selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Path {
-    /// `/`: the node's default group, and FISCO's methods.
+    /// The path `/`, which selects the node's default group.
     Default,
-    /// `/group/<id>`: that group, and FISCO's methods.
+    /// The path `/group/<id>`, which selects the group with that id.
     Group(GroupId),
 }
 
 impl Path {
-    /// Reads a path; a slash at its end changes nothing.
+    /// Parses a URL path, ignoring a trailing slash. Returns `None` if the path is not served.
     pub(crate) fn parse(path: &str) -> Option<Self> {
         let trimmed = path.strip_suffix('/').unwrap_or(path);
         if trimmed.is_empty() {

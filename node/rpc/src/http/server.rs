@@ -1,4 +1,4 @@
-//! The listener: its settings, and the admission of connections.
+//! Starts the RPC server, and accepts connections on its JSON-RPC and channel ports up to the connection limit.
 
 use std::io;
 use std::net::SocketAddr;
@@ -38,18 +38,18 @@ use crate::result_buffer::ResultBuffers;
 use crate::session::ListenerContext;
 use crate::token::AdminToken;
 
-/// One listener.
+/// The settings of the RPC server.
 #[derive(Clone, Debug)]
 pub struct ServeConfig {
     /// The address to listen on; port 0 takes a free one.
     pub listen: SocketAddr,
-    /// TLS 1.2 and 1.3; none is plain HTTP.
+    /// The settings for TLS 1.2 and 1.3, or `None` for plain HTTP.
     pub tls: Option<Arc<dyn ListenerTls>>,
-    /// A second port, for FISCO's SDKs.
+    /// The settings of a second port for FISCO's SDK protocol, or `None` to disable it.
     pub channel: Option<ChannelConfig>,
-    /// The secret of administrators, where the listener is plain and on loopback.
+    /// The bearer token that authorises administrators if the listener is on loopback without TLS.
     pub token: AdminToken,
-    /// Which web pages may ask.
+    /// The web origins from which browsers may call.
     pub origins: Origins,
     pub limits: Limits,
 }
@@ -57,24 +57,24 @@ pub struct ServeConfig {
 /// Why a listener cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// Another process listens there.
+    /// Another process is listening on the address. `setting` names the key to change.
     #[error("RPC cannot listen on {address}: the address is in use; stop what uses it or set another {setting}")]
     AddressInUse { address: SocketAddr, setting: &'static str },
-    /// The system refuses the address.
+    /// Binding the address failed for a reason other than it being in use.
     #[error("RPC cannot listen on {address}: {source}")]
     Listen { address: SocketAddr, source: io::Error },
-    /// An allowed origin that no header can hold.
+    /// A configured CORS origin is not a valid HTTP header value.
     #[error("RPC allowed origin {0:?} is no origin; an origin looks like https://wallet.example")]
     Origin(String),
-    /// The method table contradicts itself.
+    /// The subscription methods could not be registered, because their names conflict.
     #[error("RPC methods: {0}")]
     Methods(#[from] RegisterMethodError),
 }
 
-/// A running listener.
+/// A handle to the running RPC server.
 #[derive(Debug)]
 pub struct ServerHandle {
-    /// Where it listens, the port it was given included.
+    /// The address to which the JSON-RPC listener is bound, with the actual port if 0 was requested.
     pub local_addr: SocketAddr,
     tasks: TaskTracker,
     connections: Arc<Semaphore>,
@@ -85,7 +85,7 @@ pub struct ServerHandle {
 }
 
 impl ServerHandle {
-    /// Where the channel listens.
+    /// Returns the address of the listener for FISCO's SDKs, if it is enabled.
     pub fn channel_addr(&self) -> Option<SocketAddr> {
         self.channel.as_ref().map(|channel| channel.local_addr)
     }
@@ -107,7 +107,11 @@ impl ServerHandle {
     }
 }
 
-/// Starts a listener. It stops, and its connections end, when the token is cancelled; an open WebSocket is closed.
+/// Starts the RPC server. Cancelling `shutdown` stops it and closes all connections, including WebSockets.
+///
+/// # Errors
+///
+/// Fails if a port cannot be bound or a CORS origin is invalid.
 pub async fn serve(
     config: ServeConfig,
     node: Arc<dyn NodeBackend>,
@@ -179,7 +183,7 @@ pub async fn serve(
     })
 }
 
-/// A socket and its address. `setting` names the port in an error.
+/// Binds a TCP listener, and returns it with its local address. `setting` names the port's configuration key in errors.
 async fn listen(address: SocketAddr, setting: &'static str) -> Result<(TcpListener, SocketAddr), ServeError> {
     let bound = TcpListener::bind(address).await;
     let bound = bound.and_then(|listener| listener.local_addr().map(|local| (listener, local)));
@@ -205,7 +209,8 @@ fn cors(origins: &Origins) -> Result<CorsLayer, ServeError> {
         .max_age(Duration::from_secs(3600)))
 }
 
-/// Pause after a failed accept: the process is out of file descriptors, and trying at once would only burn a core.
+/// The delay after a failed `accept`. The process is probably out of file descriptors, so an immediate retry would
+/// spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 struct Acceptor {
@@ -297,7 +302,8 @@ impl Acceptor {
         });
     }
 
-    /// The transport of one connection; subscriptions are told apart by its number.
+    /// Builds the jsonrpsee service for one connection. `number` keeps the subscriptions of different connections
+    /// apart.
     fn service(&self, stop: &StopHandle, number: u64) -> TransportService {
         let limits = &self.context.limits;
         let config = ServerConfig::builder()
@@ -321,10 +327,11 @@ impl Acceptor {
     }
 }
 
-/// How many clients at once receive a 503; the others only see the connection close.
+/// The maximum number of connections over the limit that are being sent a 503 response at once. Further ones are simply
+/// closed.
 const CONCURRENT_REJECTIONS: usize = 64;
 
-/// Answers a plain client with 503 and the connection limit.
+/// Sends a 503 response that states the connection limit to a client without TLS, and closes the connection.
 async fn reject(stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
     let error = RpcError::new(UNAVAILABLE, format!("too many connections, at most {limit} are served"));
     refuse_connection(stream, StatusCode::SERVICE_UNAVAILABLE, &error).await;

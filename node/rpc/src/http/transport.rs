@@ -6,18 +6,19 @@ use crate::eth::MissedHeads;
 
 /// The properties of an HTTP request, or of the WebSocket that it opened.
 pub(crate) struct Transport {
-    /// The group of the path; none for `/`.
+    /// The group that the URL path selects, or `None` for `/`.
     pub(crate) path: Option<GroupId>,
-    /// Whether the client may be ethers, by its headers.
+    /// Whether the headers suggest that the client is ethers.js, which caches responses.
     pub(crate) may_cache: bool,
     pub(crate) websocket: Option<WebSocket>,
 }
 
-/// The state behind a connection's subscriptions.
+/// The state that a WebSocket connection keeps for its subscriptions.
 pub(crate) struct WebSocket {
-    /// Blocks that came while it waited for receipts.
+    /// The blocks that were committed while the client waited for a receipt, to replay if it then subscribes to
+    /// `newHeads`.
     pub(crate) missed_heads: MissedHeads,
-    /// Held while a subscription is accepted. The library sends the id before it registers it, and would not find it for a quick
-    /// `eth_unsubscribe`.
+    /// A lock that is held while a subscription is accepted. jsonrpsee sends the id before registering it, so an
+    /// immediate `eth_unsubscribe` must wait for this lock to find it.
     pub(crate) accepting: tokio::sync::Mutex<()>,
 }

@@ -1,7 +1,9 @@
-//! Clients take turns in having their requests decoded, so that many connections get no more of the runtime's time than one.
+//! Makes clients take turns to have their requests decoded, so that a client with many connections gets no more
+//! processor time than a client with one.
 //!
-//! The transport decodes requests on the threads that also serve all other clients and the peers. Tokio lets every task read 128 times before it
-//! runs the next, so fifty full sockets kept all other clients waiting for seconds. No rate is set: turns on an idle runtime follow at once.
+//! jsonrpsee decodes requests on the runtime threads that serve all clients. Tokio lets a task read 128 times before it
+//! runs the next, so fifty full sockets could keep all other clients waiting for seconds. This is not a rate limit: on
+//! an idle runtime, the next turn comes at once.
 
 use std::sync::Arc;
 
@@ -10,17 +12,17 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::limits::permits::{ClientId, PerClient};
 
-/// The cost that a client may cause before the other tasks run, in bytes.
+/// The bytes of requests that a client may have decoded before it must yield to other tasks.
 const TURN_BYTES: usize = 32 << 10;
-/// The cost of an HTTP request or a WebSocket frame without a payload, in bytes.
+/// The fixed decoding cost that is charged for each HTTP request or frame, expressed in bytes of payload.
 const FRAME_BYTES: usize = 512;
 
-/// The queues of all clients.
+/// The per-client queues in which requests wait for their turn to be decoded.
 #[derive(Debug, Default)]
 pub(crate) struct DecodeQueues(PerClient<Mutex<usize>>);
 
 impl DecodeQueues {
-    /// The queue that all connections of this client share.
+    /// Returns the decode queue that all connections of this client share.
     pub(crate) fn queue(&self, client_id: &ClientId) -> DecodeQueue {
         DecodeQueue {
             owed: self.0.get_or_insert_with(client_id, Mutex::default),
@@ -28,17 +30,19 @@ impl DecodeQueues {
     }
 }
 
-/// The requests of one client, in the order of their arrival.
+/// The queue in which one client's requests wait to be decoded, in order of arrival.
 #[derive(Debug)]
 pub(crate) struct DecodeQueue {
-    /// The cost that the client has not waited for yet.
+    /// The bytes that the client has had decoded without yet yielding to other tasks for them.
     owed: Arc<Mutex<usize>>,
 }
 
 impl DecodeQueue {
-    /// Charges a request that has arrived whole. It may be decoded when the returned task has ended, or at once without one.
+    /// Charges the client for decoding a complete request. Returns a task to await before decoding, or `None` if
+    /// decoding may start at once.
     ///
-    /// The wait is a task because the transport may stop polling a connection, which must not block the queue.
+    /// The wait is a separate task because jsonrpsee may stop polling a connection, which must not block the client's
+    /// queue.
     pub(crate) fn charge(&self, bytes: usize, frames: usize) -> Option<AbortOnDropHandle<()>> {
         let cost = bytes + frames * FRAME_BYTES;
         if let Ok(mut owed) = self.owed.try_lock()

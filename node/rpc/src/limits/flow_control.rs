@@ -15,46 +15,49 @@ use crate::http::websocket::{Closing, Handshake};
 use crate::limits::permits::Permit;
 use crate::limits::unread::ConnectionBacklog;
 
-/// The requests and responses in flight on one connection.
+/// The back-pressure state of one connection: its in-flight requests and unread responses. It also lets other tasks
+/// close the connection.
 #[derive(Debug, Default)]
 pub(crate) struct FlowControl {
     requests: AtomicUsize,
-    /// Bytes read since nothing was on its way.
+    /// The bytes read since the connection last had no request in flight.
     bytes: AtomicUsize,
-    /// The client does not take what is written.
+    /// Whether a write is blocked because the client is not reading.
     stalled: AtomicBool,
-    /// Nothing goes through any more.
+    /// Whether the connection was aborted, so that all reads and writes fail.
     aborted: AtomicBool,
     reader: AtomicWaker,
     writer: AtomicWaker,
-    /// Its answers that the client has not taken yet.
+    /// The size of the responses that the client has not read yet.
     pub(crate) unread: ConnectionBacklog,
     pub(crate) handshake: Handshake,
     pub(crate) closing: Closing,
-    /// The permits of long WebSocket messages that are being answered.
+    /// The memory permits of large WebSocket requests that are still being handled.
     memory: Mutex<Vec<Permit>>,
 }
 
 impl FlowControl {
-    /// Counts a request until the guard is dropped.
+    /// Counts a request as in flight until the returned guard is dropped.
     pub(crate) fn begin_request(self: &Arc<Self>) -> RequestGuard {
         self.requests.fetch_add(1, Ordering::AcqRel);
         RequestGuard(Arc::clone(self))
     }
 
-    /// Takes over the permits of a message that the transport has read.
+    /// Takes over the memory permits of a WebSocket message that jsonrpsee has read, and holds them until no request is
+    /// in flight.
     pub(crate) fn hold_memory(&self, memory: &mut Vec<Permit>) {
         self.memory.lock().append(memory);
     }
 
-    /// Releases those permits unless a request is in flight. Called from time to time as well: a malformed message never becomes a request.
+    /// Releases the memory permits of received messages if no request is in flight. It is also called periodically,
+    /// because a malformed message never becomes a request.
     pub(crate) fn release_idle_memory(&self) {
         if self.requests.load(Ordering::Acquire) == 0 {
             self.memory.lock().clear();
         }
     }
 
-    /// Ends a WebSocket connection in order: nothing more is read, and the client gets what is queued and then the reason.
+    /// Closes a WebSocket gracefully: stops reading, sends what is queued, and then sends a close frame with `reason`.
     pub(crate) fn close(&self, reason: &str) {
         self.closing.begin(reason);
         self.reader.wake();
@@ -67,7 +70,7 @@ impl FlowControl {
         self.writer.wake();
     }
 
-    /// Returns after [`Self::abort`]. For a transport that does not read through [`FlowControlled`].
+    /// Waits until [`Self::abort`] is called. This is for transports that do not read through [`FlowControlled`].
     pub(crate) async fn aborted(&self) {
         std::future::poll_fn(|cx| {
             self.reader.register(cx.waker());
@@ -76,7 +79,8 @@ impl FlowControl {
         .await;
     }
 
-    /// As `check`, for a writer that may wait for the client afterwards.
+    /// Fails if the connection was aborted. Also registers the writer's waker, so that a later abort interrupts a
+    /// blocked write.
     fn check_writer(&self, cx: &Context<'_>) -> io::Result<()> {
         self.writer.register(cx.waker());
         self.check()
@@ -115,7 +119,7 @@ impl Drop for RequestGuard {
 pub(crate) struct FlowControlled<S> {
     stream: S,
     flow: Arc<FlowControl>,
-    /// The requests in flight, and their bytes, at which reading pauses.
+    /// The number and total bytes of in-flight requests at which reading pauses, if set.
     limits: Option<(usize, usize)>,
 }
 
@@ -128,7 +132,7 @@ impl<S> FlowControlled<S> {
         }
     }
 
-    /// Pauses reading at so many requests, or at so many bytes of them.
+    /// Makes the stream pause reading while `requests` requests, or more than `bytes` bytes of requests, are in flight.
     pub(crate) fn pausing_at(self, requests: usize, bytes: usize) -> Self {
         let limits = Some((requests, bytes));
         Self { limits, ..self }
@@ -143,7 +147,7 @@ impl<S> FlowControlled<S> {
 
 impl<S: AsyncRead + Unpin> AsyncRead for FlowControlled<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        // Registered before the check, so that an opening in between is not lost.
+        // Register the waker before checking, so that a wake-up in between is not lost.
         self.flow.reader.register(cx.waker());
         self.flow.check()?;
         if self.flow.closing.has_begun() {

@@ -1,4 +1,7 @@
-//! Resource limits of a listener.
+//! The resource limits of the RPC server, and the mechanisms that share resources fairly among clients.
+//!
+//! `permits` limits concurrency and memory, `request_limit` the request rate, and `decode_queue` the time spent on
+//! decoding. `unread` and `flow_control` apply back-pressure to clients that do not read their responses.
 
 pub(crate) mod decode_queue;
 pub(crate) mod flow_control;
@@ -8,81 +11,92 @@ pub(crate) mod unread;
 
 use std::time::Duration;
 
-/// A request that exceeds a limit is refused with an error that names the limit.
+/// The limits on size, time and concurrency of the RPC server. A request that exceeds one is refused with an error that
+/// names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Bytes of one HTTP body, WebSocket message or channel frame. Default 16 MiB.
+    /// The maximum size of one HTTP body, WebSocket message or channel frame. Default 16 MiB.
     pub body_bytes: u32,
-    /// Requests in one batch. Default 1000.
+    /// The maximum number of requests in one batch. Default 1000.
     pub batch_length: u32,
-    /// Bytes of one answer, a whole batch counted together. Default 32 MiB.
+    /// The maximum size of one response, or of all responses in a batch. Default 32 MiB.
     pub response_bytes: u32,
-    /// Nesting of arrays and objects in the parameters of one request. Default 32.
+    /// The maximum nesting depth of arrays and objects in a request's parameters. Default 32.
     pub json_depth: usize,
-    /// Values in the parameters of one request. Default 50,000.
+    /// The maximum number of JSON values in a request's parameters. Default 50,000.
     pub json_values: usize,
-    /// Reads of the ledger after which a search for events ends; one counts once more for each KiB. Default 100,000.
+    /// The budget of database reads for one log search. Each read costs one unit, plus one per KiB. Default 100,000.
     pub log_work: u64,
-    /// Events that one answer may hold; one counts once more for each full KiB of its data. Default 10,000.
+    /// The maximum number of logs in one response. Each full KiB of a log's data counts as one more. Default 10,000.
     pub log_results: usize,
-    /// Addresses and topics that one filter may name. Default 1000.
+    /// The maximum number of addresses and topics in one log filter. Default 1000.
     pub log_values: usize,
-    /// Open connections, of both ports together. Default 1024.
+    /// The maximum number of open connections on the JSON-RPC and channel ports together. Default 1024.
     pub connections: usize,
-    /// Requests of one WebSocket connection that are answered at once, together at most 256 KiB or one message; until some are answered, nothing more is read from it. One that waits for a receipt counts. Default 256.
+    /// The maximum number of unanswered requests on one WebSocket or channel connection, including those that wait for
+    /// a receipt. Reading pauses at this limit, and on a WebSocket also at 256 KiB of requests. Default 256.
     pub requests_in_flight: usize,
-    /// Subscriptions of one WebSocket connection, or event filters of one channel connection. Default 64.
+    /// The maximum number of subscriptions on one WebSocket, or of event filters on one channel connection. Default 64.
     pub subscriptions_per_connection: u32,
-    /// Subscriptions of the listener; one counts once more forevery 100 addresses and topics that it names. Default 4096.
+    /// The maximum number of subscriptions of all clients. Every 100 addresses and topics in a subscription count as
+    /// one more. Default 4096.
     pub subscriptions: usize,
-    /// Notifications that wait for one slow WebSocket reader. Default 256.
+    /// The maximum number of notifications queued for one slow WebSocket client. Default 256.
     pub notifications_waiting: u32,
-    /// Filters made over one connection. Default 64.
+    /// The maximum number of polled filters created over one connection. Default 64.
     pub filters_per_connection: usize,
-    /// Filters of the listener, counted like subscriptions. Default 4096.
+    /// The maximum number of polled filters of all clients. Every 100 addresses and topics in a filter count as one
+    /// more. Default 4096.
     pub filters: usize,
-    /// A filter that was not polled for that long is evicted when a limit is reached. Default 5 minutes.
+    /// The time without a poll after which a filter may be evicted to make room for a new one. Default 5 minutes.
     pub filter_idle: Duration,
-    /// How long the receipt of a pending transaction is waited for before the answer is null; the receipts of a batch
-    /// together. Zero answers at once. Above 250 ms, for which ethers remembers a null, and not above the second after
-    /// which web3.js drops an answer. Default 1 second.
+    /// How long a request or batch waits for the receipts of pending transactions before it returns null. Zero disables
+    /// the wait. Default 1 second.
+    ///
+    /// The value should exceed the 250 ms for which ethers.js caches a null, but not the second after which web3.js
+    /// discards a response.
     pub receipt_wait: Duration,
-    /// Receipts that are waited for at once; beyond, a pending transaction's is null at once. Default 1024.
+    /// The maximum number of receipts that are awaited at once. Beyond it, a pending transaction's receipt is null
+    /// immediately. Default 1024.
     pub receipt_waits: usize,
-    /// How long ethers caches an answer, with a margin: its transactions are not answered sooner. Default 260 milliseconds.
+    /// How long ethers.js caches a response, plus a margin. The response to its transactions is delayed at least this
+    /// long. Default 260 milliseconds.
     pub client_cache: Duration,
-    /// How soon a request must come to count as following from an earlier one: a transaction from a query of its nonce, a
-    /// subscription to heads from a wait for a receipt. Default 2 seconds.
+    /// The time within which a request counts as the follow-up to an earlier one: a transaction after a nonce query, or
+    /// a `newHeads` subscription after a wait for a receipt. Default 2 seconds.
     pub follow_up: Duration,
-    /// Time for one request, or one batch as a whole. Default 30 seconds.
+    /// The time limit for handling one request or one whole batch. Default 30 seconds.
     pub request_timeout: Duration,
-    /// Time for a TLS handshake, and for a body or a long WebSocket message to arrive. Default 10 seconds.
+    /// The time limit for a TLS handshake, and for a request body or large message to arrive. Default 10 seconds.
     pub arrival_timeout: Duration,
-    /// A connection is closed when its client has read nothing of its answers for this long. Default 5 seconds.
+    /// The time after which a connection is closed if its client reads none of its pending responses. Default 5
+    /// seconds.
     pub unread_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,
     /// Time until a channel connection without a frame in either direction is closed. Default 1 minute.
     pub channel_idle_timeout: Duration,
-    /// Calls, estimates, log searches and proofs that run at once; others wait. Default 4.
+    /// The maximum number of concurrent calls, gas estimates, log searches and proofs; others wait. Default 4.
     pub computations: usize,
-    /// Requests for traces that run at once; others wait. Default 2.
+    /// The maximum number of concurrent trace requests; others wait. Default 2.
     pub traces: usize,
-    /// Bytes that the traces of one request may take while they are recorded. Zero refuses all. Default 32 MiB.
+    /// The maximum size of one request's traces while they are recorded. Zero disables tracing. Default 32 MiB.
     pub trace_bytes: u32,
-    /// Reads of blocks, transactions, receipts and code that run at once; others wait. Each may build an answer of tens of MiB. Default 4.
+    /// The maximum number of concurrent reads of blocks, transactions, receipts and code; others wait. Each may build a
+    /// response of tens of MiB. Default 4.
     pub reads: usize,
-    /// Requests, or batches of them, whose transactions are checked at once; others wait. Default 4.
+    /// The maximum number of requests or batches whose transactions are validated concurrently; others wait. Default 4.
     pub submissions: usize,
-    /// Transactions that `txpool_content` shows of each list. Default 4096.
+    /// The maximum number of transactions in each list of `txpool_content`. Default 4096.
     pub pool_transactions: usize,
-    /// Blocks of one `eth_feeHistory`; more are cut to this, as Ethereum's nodes do. Default 1024.
+    /// The maximum number of blocks in one `eth_feeHistory` result. A longer range is shortened, as on Ethereum nodes.
+    /// Default 1024.
     pub fee_history_blocks: u64,
-    /// Slots of one `eth_getProof` or `eth_getStorageValues`. Default 1024.
+    /// The maximum number of storage slots in one `eth_getProof` or `eth_getStorageValues` request. Default 1024.
     pub proof_slots: usize,
-    /// Accounts and slots that the overrides of one call or simulation may name. Default 10,000.
+    /// The maximum number of accounts and slots in the overrides of one call or simulation. Default 10,000.
     pub override_values: usize,
-    /// Calls a second of all clients but administrators. No limit by default.
+    /// The maximum calls per second for all clients together, except administrators. No limit by default.
     pub requests_per_second: Option<u32>,
 }
 

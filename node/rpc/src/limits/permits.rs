@@ -7,12 +7,13 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// A client, as far as clients can be told apart.
+/// The identity to which per-client limits apply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ClientId {
-    /// Programs of this machine, or of a proxy on it: they are all one to the listener, and not held to a share of permits.
+    /// Any client on localhost, including those behind a local proxy. They cannot be distinguished, so the per-client
+    /// share of permits does not apply.
     Local,
-    /// All programs at this address; of IPv6, in this network of 64 bits, which one customer has.
+    /// All clients at one IPv4 address, or in one IPv6 /64 network, which typically belongs to one customer.
     Address(IpAddr),
     /// The agency and the name of a client's certificate.
     Certificate(String, String),
@@ -32,7 +33,7 @@ impl ClientId {
     }
 }
 
-/// A value for each client, kept while a reference to it exists.
+/// A map with one shared value per client. An entry lives only as long as somebody holds a reference to it.
 #[derive(Debug)]
 pub(crate) struct PerClient<T>(Mutex<HashMap<ClientId, Weak<T>>>);
 
@@ -54,22 +55,24 @@ impl<T> PerClient<T> {
     }
 }
 
-/// A client that holds so many permits gets none of the reserve.
+/// The number of permits from which a client may no longer draw on a pool's reserve.
 const RESERVE_PER_CLIENT: usize = 2;
 
-/// A number of permits, of which one client may hold three quarters at most.
+/// A semaphore that also limits each client's share, by default to three quarters of the permits.
 #[derive(Debug)]
 pub(crate) struct PermitPool {
     all: Arc<Semaphore>,
     per_client: usize,
-    /// The last permits, kept for clients that hold few: the operator still connects when two addresses hold all that they may.
+    /// The number of permits reserved for clients that hold few, so that the operator can still connect when two other
+    /// clients hold all they may.
     reserve: usize,
     clients: PerClient<Semaphore>,
-    /// Local programs may hold every permit, but their further requests wait here, and not ahead of other clients.
+    /// The per-client semaphore for localhost. Local clients may hold every permit, but their excess requests queue
+    /// here instead of ahead of other clients.
     local: Arc<Semaphore>,
 }
 
-/// Returns to its pool when dropped.
+/// A permit from a `PermitPool`, which is released when dropped.
 #[derive(Debug)]
 pub(crate) struct Permit {
     _of_client: Option<OwnedSemaphorePermit>,
@@ -87,7 +90,7 @@ impl PermitPool {
         }
     }
 
-    /// Permits of which one client may hold half.
+    /// Creates a pool in which one client may hold at most half of the permits.
     pub(crate) fn with_half_per_client(permits: usize) -> Self {
         Self {
             per_client: (permits / 2).max(1),
@@ -95,12 +98,12 @@ impl PermitPool {
         }
     }
 
-    /// The semaphore of all clients together.
+    /// Returns the semaphore that counts the permits of all clients together.
     pub(crate) const fn all(&self) -> &Arc<Semaphore> {
         &self.all
     }
 
-    /// The permits that are left to this client; none where it has no share of its own.
+    /// Returns the semaphore for this client's share, or `None` for local clients, whose share is not limited.
     fn client_semaphore(&self, client_id: &ClientId) -> Option<Arc<Semaphore>> {
         (*client_id != ClientId::Local).then(|| {
             self.clients
@@ -108,7 +111,7 @@ impl PermitPool {
         })
     }
 
-    /// Waits for a permit. None when the listener is closed.
+    /// Waits for a permit within the client's share. Returns `None` if the semaphore has been closed.
     pub(crate) async fn acquire(&self, client_id: &ClientId) -> Option<Permit> {
         // The client's semaphore first: a client that waits at its own limit must hold no permit of the pool.
         let left = self
@@ -120,12 +123,12 @@ impl PermitPool {
         })
     }
 
-    /// So many permits, or none.
+    /// Acquires `count` permits without waiting, or returns `None` if they are not all available.
     pub(crate) fn try_acquire_many(&self, client_id: &ClientId, count: usize) -> Option<Vec<Permit>> {
         (0..count).map(|_| self.try_acquire(client_id)).collect()
     }
 
-    /// A permit, if there is one at this moment.
+    /// Acquires a permit without waiting. Returns `None` if the pool or the client's share is exhausted.
     pub(crate) fn try_acquire(&self, client_id: &ClientId) -> Option<Permit> {
         let of_client = match self.client_semaphore(client_id) {
             Some(left)

@@ -1,4 +1,5 @@
-//! The buckets of `flow_control.limit_req`, for the node and for each group (ADR 0073).
+//! Enforces the request rate limit `flow_control.limit_req`, with a token bucket for the node and one for each group
+//! (ADR 0073).
 
 use std::collections::HashMap;
 use std::time::Instant;
@@ -10,9 +11,11 @@ use parking_lot::Mutex;
 
 use crate::error::RpcError;
 
-/// A group, or none for the node, with its requests a second. The rate is part of the key, because a group may start again with another.
+/// Identifies a rate limit: its group (`None` for the whole node) and its requests per second. The rate is part of the
+/// key, because a group may restart with a different one.
 type Limit = (Option<GroupId>, u32);
 
+/// The token buckets for the request rate limits of the node and its groups.
 #[derive(Debug)]
 pub(crate) struct RequestRates {
     began: Instant,
@@ -29,7 +32,8 @@ impl Default for RequestRates {
 }
 
 impl RequestRates {
-    /// Charges all limits or none, so that the refused requests of one group cost the others nothing.
+    /// Charges one request to each of the given rate limits, or fails without charging if any is exhausted. Requests
+    /// refused by one group's limit thus do not use up the node's.
     pub(crate) fn take(&self, limits: [Option<Limit>; 2]) -> Result<(), RpcError> {
         if limits == [None, None] {
             return Ok(());

@@ -1,6 +1,7 @@
-//! Answers that a client has not taken yet. They lie in this node's memory, so that a client with many of them waits for the next.
+//! Tracks each client's *backlog*: the responses that it has not read yet. They occupy the node's memory, so a client
+//! with a large backlog must wait before more of its requests are handled.
 //!
-//! AMOP messages have an account of their own: others choose them, so they must not use up the room for answers.
+//! AMOP messages have a separate budget. Other parties send them, so they must not use up the room for responses.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -9,16 +10,18 @@ use tokio::sync::Notify;
 
 use crate::limits::permits::{ClientId, PerClient};
 
-/// Bytes of answers that may wait for one connection before it is answered again.
+/// The bytes of unread responses above which a connection's next request must wait.
 const CONNECTION_BYTES_MAX: usize = 4 << 20;
-/// The same for all connections of one client together.
+/// The limit on the bytes of unread responses for all connections of one client together.
 const CLIENT_BYTES_MAX: usize = 64 << 20;
-/// The same two limits for AMOP messages. The first has room for the longest message behind shorter ones.
+/// The limit on the bytes of unread AMOP messages for one connection. It has room for the largest message behind some
+/// smaller ones.
 const CONNECTION_MESSAGE_BYTES_MAX: usize = 6 << 20;
 const CLIENT_MESSAGE_BYTES_MAX: usize = 32 << 20;
-/// A connection may always have so many bytes of messages, whatever the others of its client leave unread.
+/// The bytes of unread AMOP messages that a connection may always have, even if its client's other connections have
+/// used up their shared limit.
 const OWN_MESSAGE_BYTES: usize = 16 << 10;
-/// Bytes that the transport puts around answers at most.
+/// The allowance in bytes for the HTTP or WebSocket framing around responses.
 const FRAMING: usize = 16 << 10;
 
 /// Tracks unread responses per client.
@@ -37,13 +40,14 @@ struct ClientBacklog {
 pub(crate) struct ConnectionBacklog {
     bytes: AtomicUsize,
     message_bytes: AtomicUsize,
-    /// All that was ever taken.
+    /// The total bytes that the client has read on this connection, used to detect a stalled reader.
     taken: AtomicUsize,
     client: OnceLock<Arc<ClientBacklog>>,
 }
 
 impl ConnectionBacklog {
-    /// Must precede the first answer; later calls have no effect.
+    /// Associates this connection with its client's shared backlog. It must be called before the first response; later
+    /// calls have no effect.
     pub(crate) fn bind_client(&self, client_id: &ClientId, answers: &ClientBacklogs) {
         self.client
             .get_or_init(|| answers.0.get_or_insert_with(client_id, ClientBacklog::default));
@@ -53,33 +57,36 @@ impl ConnectionBacklog {
         self.client.get_or_init(Arc::default)
     }
 
-    /// How much was ever taken, while something waits.
+    /// Returns the total bytes that the client has read so far, or `None` if nothing is waiting to be read.
     pub(crate) fn progress(&self) -> Option<usize> {
         let waits = self.bytes.load(Ordering::Acquire) > 0 || self.message_bytes.load(Ordering::Acquire) > 0;
         waits.then(|| self.taken.load(Ordering::Acquire))
     }
 
-    /// An answer of so many bytes is on its way.
+    /// Adds a queued response of `bytes` bytes to the backlogs of the connection and its client.
     pub(crate) fn add(&self, bytes: usize) {
         self.bytes.fetch_add(bytes, Ordering::AcqRel);
         self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// The transport waits to write so many bytes. Its own errors were never added, and they repeat a request's id of any length. Returns
-    /// false when such an answer takes the client beyond its budget.
+    /// Raises the backlog to at least `bytes`, the size of a blocked write. This accounts for jsonrpsee's own errors,
+    /// which bypass `add` and echo request ids of any length. Returns false if such output takes the client over its
+    /// budget.
     pub(crate) fn raise_to(&self, bytes: usize) -> bool {
         let unknown = bytes.saturating_sub(self.bytes.load(Ordering::Acquire));
         self.add(unknown);
         unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
     }
 
-    /// As `add`, for notifications that may never be sent.
+    /// Adds notifications that might never be sent to the backlog. Dropping the returned guard removes the bytes that
+    /// were not handed over.
     pub(crate) fn reserve(&self, bytes: usize) -> BacklogReservation<'_> {
         self.add(bytes);
         BacklogReservation { unread: self, bytes }
     }
 
-    /// The client took so many bytes, with whatever the transport put around the answers.
+    /// Removes written bytes from the backlog, and wakes waiting requests. `bytes` may include framing, so the backlog
+    /// saturates at zero.
     pub(crate) fn release(&self, bytes: usize) {
         let less = |held: usize| Some(held.saturating_sub(bytes));
         let before = self.bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, less);
@@ -89,7 +96,8 @@ impl ConnectionBacklog {
         self.client().taken.notify_waiters();
     }
 
-    /// Whether the client may be given another answer now. Half of its budget is kept for connections that have read everything.
+    /// Returns whether the backlog has room for another response. Half of a client's budget is reserved for its
+    /// connections that have read everything.
     pub(crate) fn has_capacity(&self) -> bool {
         let own = self.bytes.load(Ordering::Acquire);
         let budget = if own == 0 {
@@ -100,12 +108,14 @@ impl ConnectionBacklog {
         own <= CONNECTION_BYTES_MAX && self.client().bytes.load(Ordering::Acquire) <= budget
     }
 
-    /// Whether its answers are among those for which even the client's connections without a backlog wait.
+    /// Returns whether this connection has unread responses while its client is over its total budget, which blocks all
+    /// of that client's connections.
     pub(crate) fn is_in_the_way(&self) -> bool {
         self.bytes.load(Ordering::Acquire) > FRAMING && self.client().bytes.load(Ordering::Acquire) > CLIENT_BYTES_MAX
     }
 
-    /// Counts an AMOP message, or returns false if it does not fit. One that the connection asked for has twice the room.
+    /// Adds an AMOP message to the backlog, or returns false if it does not fit. An answer to the connection's own
+    /// request may use twice the usual limit.
     pub(crate) fn add_message(&self, bytes: usize, is_answer: bool) -> bool {
         let share = if is_answer { 2 } else { 1 };
         let counts = [&self.message_bytes, &self.client().message_bytes];
@@ -120,17 +130,17 @@ impl ConnectionBacklog {
         fits
     }
 
-    /// The client took so many bytes of those that `add_message` counted.
+    /// Removes the bytes of written AMOP messages from the backlog.
     pub(crate) fn release_message(&self, bytes: usize) {
         self.message_bytes.fetch_sub(bytes, Ordering::AcqRel);
         self.client().message_bytes.fetch_sub(bytes, Ordering::AcqRel);
         self.taken.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// Waits until the client may be given another answer.
+    /// Waits until the backlog of unread responses has room for another one.
     pub(crate) async fn wait_for_capacity(&self) {
         loop {
-            // Registered before the check, so that what is taken in between is not missed.
+            // Register before checking, so that a release in between is not missed.
             let taken = self.client().taken.notified();
             tokio::pin!(taken);
             taken.as_mut().enable();
@@ -142,14 +152,16 @@ impl ConnectionBacklog {
     }
 }
 
-/// Notifications that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
+/// The bytes of notifications that are counted in the backlog but not yet queued for sending. Any that remain are
+/// released when this is dropped.
 pub(crate) struct BacklogReservation<'a> {
     unread: &'a ConnectionBacklog,
     bytes: usize,
 }
 
 impl BacklogReservation<'_> {
-    /// The transport has so many bytes of them now.
+    /// Records that `bytes` of the reserved notifications were queued for sending, so that they stay in the backlog
+    /// until written.
     pub(crate) const fn hand_over(&mut self, bytes: usize) {
         self.bytes = self.bytes.saturating_sub(bytes);
     }

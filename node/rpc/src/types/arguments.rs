@@ -6,12 +6,12 @@ use serde_json::value::RawValue;
 use crate::error::RpcError;
 use crate::limits::Limits;
 
-/// The parameters of one request. Missing, `null` and `[]` are the same.
+/// The positional parameters of one request, still as raw JSON. Missing parameters, `null` and `[]` are equivalent.
 #[derive(Debug)]
 pub(crate) struct Arguments<'a>(Vec<&'a RawValue>);
 
 impl<'a> Arguments<'a> {
-    /// Splits the parameters.
+    /// Splits the JSON array of parameters into its elements. Fails if it is not an array.
     pub(crate) fn parse(raw: Option<&'a str>) -> Result<Self, RpcError> {
         match raw.map(str::trim) {
             None | Some("" | "null" | "[]") => Ok(Self(Vec::new())),
@@ -21,7 +21,7 @@ impl<'a> Arguments<'a> {
         }
     }
 
-    /// A parameter that must be there.
+    /// Deserialises the parameter at `index`, and fails if it is missing or invalid. `name` is used in the error.
     pub(crate) fn required<T: Deserialize<'a>>(&self, index: usize, name: &str) -> Result<T, RpcError> {
         let raw = self
             .0
@@ -30,7 +30,8 @@ impl<'a> Arguments<'a> {
         read(raw, index, name)
     }
 
-    /// A parameter that may be missing or `null`.
+    /// Deserialises the parameter at `index`, or returns `None` if it is missing or null. `name` is used in the error
+    /// for an invalid value.
     pub(crate) fn optional<T: Deserialize<'a>>(&self, index: usize, name: &str) -> Result<Option<T>, RpcError> {
         match self.0.get(index) {
             None => Ok(None),
@@ -65,7 +66,8 @@ pub(crate) fn check_shape(json: &str, limits: &Limits) -> Result<(), RpcError> {
     Ok(())
 }
 
-/// How deep arrays and objects nest in a JSON text, and how many values they hold; an empty one counts as holding one.
+/// Returns the maximum nesting depth of a JSON text and the number of values in its arrays and objects. An empty
+/// container counts as holding one value.
 fn shape(json: &str) -> (usize, usize) {
     let mut values = 0;
     let mut depth = 0_usize;

@@ -1,4 +1,4 @@
-//! Which block a request means: a tag, a number, a hash, or EIP-1898's objects.
+//! Parses the block parameter of Ethereum's methods: a tag, a number, a hash or an EIP-1898 object.
 
 use std::fmt;
 
@@ -12,20 +12,24 @@ use crate::backend::{BackendError, GroupBackend};
 use crate::error::RpcError;
 use crate::types::Quantity;
 
+/// The block that a request refers to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum BlockSelector {
-    /// `latest`, `safe` and `finalized`: a committed block is final.
+    /// The newest block. The tags `latest`, `safe` and `finalized` all select it, because every committed block is
+    /// final.
     #[default]
     Head,
-    /// The head too, since nothing else is a block. But calls have the next block's environment, and nonces count the pool.
+    /// The tag `pending`. It also selects the newest block, but calls run in the next block's environment, and nonces
+    /// include pooled transactions.
     Pending,
-    /// `earliest`, or a number.
+    /// The block at this height. The tag `earliest` is height 0.
     Height(u64),
     Hash(B256),
 }
 
 impl BlockSelector {
-    /// The height meant; none when this chain has no such block. Fails if the node cannot tell.
+    /// Returns the height of the selected block, or `None` if it does not exist. Fails if the node lacks the blocks to
+    /// know that.
     pub(crate) fn find(&self, group: &dyn GroupBackend) -> Result<Option<u64>, BackendError> {
         let head = group.head().height;
         match self {
@@ -36,7 +40,7 @@ impl BlockSelector {
         }
     }
 
-    /// The height meant; no such block is an error.
+    /// Returns the height of the selected block, and fails if it does not exist.
     pub(crate) fn resolve(&self, group: &dyn GroupBackend) -> Result<u64, RpcError> {
         self.find(group)?.ok_or_else(|| match self {
             Self::Hash(hash) => RpcError::no_block(format_args!("no block has the hash {hash}")),

@@ -1,4 +1,5 @@
-//! The call object of `eth_call` and its family, and the overrides beside it. Unknown keys are accepted: tools send many.
+//! Parses the transaction object and the overrides of `eth_call` and related methods. Unknown keys are accepted,
+//! because tools send many.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use crate::backend::BackendError;
 use crate::error::RpcError;
 use crate::types::{Quantity, slot};
 
-/// A call object.
+/// The JSON object that describes the call in `eth_call`, `eth_estimateGas` and related methods.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct CallArguments {
@@ -49,21 +50,22 @@ struct AccessListArgument {
 /// The type of a transaction, and the prices that it offers in wei.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Offer {
-    /// A type that has the lists of its call.
+    /// The transaction type, which supports the call's access list and authorisations.
     kind: TxType,
-    /// `gasPrice` or `maxFeePerGas`.
+    /// The maximum fee per gas, from `gasPrice` or `maxFeePerGas`.
     max_fee: u128,
-    /// `maxPriorityFeePerGas`.
+    /// The maximum priority fee per gas, from `maxPriorityFeePerGas`.
     tip: u128,
 }
 
-/// An empty list is like none.
+/// Returns whether the list is present and not empty.
 fn has_items<T>(list: Option<&Vec<T>>) -> bool {
     list.is_some_and(|list| !list.is_empty())
 }
 
 impl CallArguments {
-    /// The type that is named, or else the one that the other fields imply. A type that contradicts the lists is refused.
+    /// Returns the given transaction type, or infers it from the other fields. Fails if the type is unsupported, or
+    /// does not match the access list or authorisations.
     fn kind(&self) -> Result<TxType, RpcError> {
         let has_access_list = has_items(self.access_list.as_ref());
         let has_authorizations = has_items(self.authorization_list.as_ref());
@@ -87,7 +89,7 @@ impl CallArguments {
         Err(RpcError::invalid(format!("transaction type {number} {fault}")))
     }
 
-    /// The fields that only a transaction needs. A missing price is the lowest that is valid.
+    /// Validates and returns the transaction type and fees. A missing fee gets the lowest valid value.
     fn offer(&self) -> Result<Offer, RpcError> {
         if self.gas_price.is_some() && self.max_fee_per_gas.or(self.max_priority_fee_per_gas).is_some() {
             return Err(RpcError::invalid(
@@ -105,7 +107,7 @@ impl CallArguments {
         Ok(Offer { kind, max_fee, tip })
     }
 
-    /// Returns the call together with the fields that make a transaction of it.
+    /// Converts the arguments into a call with a nonce, type and fees, so that it can be represented as a transaction.
     pub(crate) fn planned(self, chain_id: u64) -> Result<PlannedCall, RpcError> {
         let Offer { kind, max_fee, tip } = self.offer()?;
         let nonce = self.nonce.map(|nonce| nonce.0);
@@ -118,7 +120,8 @@ impl CallArguments {
         })
     }
 
-    /// The call for the chain with this id.
+    /// Converts the arguments into a call request. Fails if fields contradict each other, or name a chain other than
+    /// `chain_id`.
     pub(crate) fn request(self, chain_id: u64) -> Result<CallRequest, RpcError> {
         if let Some(Quantity(found)) = self.chain_id.filter(|id| id.0 != chain_id) {
             return Err(RpcError::invalid(format!(
@@ -155,6 +158,7 @@ impl CallArguments {
     }
 }
 
+/// The JSON form of one account's state overrides.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct AccountOverrideObject {
@@ -167,13 +171,13 @@ pub(crate) struct AccountOverrideObject {
 }
 
 impl AccountOverrideObject {
-    /// The account and the slots that it names.
+    /// Returns how much this override counts towards the limit: one for the account, plus one per storage slot.
     pub(crate) fn values(&self) -> usize {
         1 + self.state.as_ref().map_or(0, BTreeMap::len) + self.state_diff.as_ref().map_or(0, BTreeMap::len)
     }
 }
 
-/// Reads state overrides, at most `limit` accounts and slots together.
+/// Validates and converts state overrides. Fails if they have more than `limit` accounts and slots in total.
 pub(crate) fn state_overrides(
     objects: BTreeMap<Address, AccountOverrideObject>,
     limit: usize,
@@ -224,6 +228,7 @@ fn storage(address: Address, slots: BTreeMap<String, B256>) -> Result<BTreeMap<U
     slots.into_iter().map(read).collect()
 }
 
+/// The JSON form of the overrides for the block environment.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct BlockOverridesObject {
@@ -238,12 +243,13 @@ pub(crate) struct BlockOverridesObject {
     #[serde(alias = "baseFee")]
     pub(super) base_fee_per_gas: Option<U256>,
     block_hash: Option<BTreeMap<String, B256>>,
-    /// This and the next are read only by a simulation.
+    /// The override for `BLOBBASEFEE`. Like `withdrawals`, it is read only by `eth_simulateV1`.
     pub(super) blob_base_fee: Option<Quantity>,
     pub(super) withdrawals: Option<Vec<IgnoredAny>>,
 }
 
-/// Reads block overrides, at most `limit` block hashes.
+/// Validates and converts block overrides. Overriding block hashes, or setting a base fee other than zero, is not
+/// supported and fails.
 pub(crate) fn block_overrides(object: BlockOverridesObject, limit: usize) -> Result<BlockOverrides, RpcError> {
     let hashes = object.block_hash.unwrap_or_default();
     if hashes.len() > limit {

@@ -10,7 +10,7 @@ use crate::error::RpcError;
 use crate::limits::Limits;
 use crate::types::BlockSelector;
 
-/// A filter object.
+/// The JSON filter parameter of `eth_getLogs`, `eth_newFilter` and log subscriptions.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(crate) struct LogArguments {
@@ -37,22 +37,22 @@ impl<T> OneOrMany<T> {
     }
 }
 
-/// The blocks a filter object asks for.
+/// The blocks that a log filter covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RangeQuery {
-    /// One block.
+    /// The single block with this hash.
     Hash(B256),
-    /// A range; what is not named is the head at the time of asking.
+    /// An inclusive range of blocks. A missing bound means the newest block at the time of the query.
     Range {
-        /// The first block.
+        /// The first block to search, or `None` for the newest.
         from: Option<BlockSelector>,
-        /// The last block.
+        /// The last block to search, or `None` for the newest.
         to: Option<BlockSelector>,
     },
 }
 
 impl LogArguments {
-    /// Checks the object against the limits and splits it.
+    /// Validates the filter against the limits, and splits it into its block range and its addresses and topics.
     pub(crate) fn split(self, limits: &Limits) -> Result<(RangeQuery, LogFilter), RpcError> {
         let range = match (self.block_hash, self.from_block, self.to_block) {
             (Some(hash), None, None) => RangeQuery::Hash(hash),
@@ -89,7 +89,8 @@ impl LogArguments {
 }
 
 impl RangeQuery {
-    /// The first and last height; reversed and future ranges are errors.
+    /// Returns the first and last height of the range. Fails if the range is reversed, extends beyond the head or names
+    /// an unknown block.
     pub(crate) fn resolve(&self, group: &dyn GroupBackend) -> Result<(u64, u64), RpcError> {
         let head = group.head().height;
         let height = |selector: &Option<BlockSelector>| match selector.unwrap_or_default() {

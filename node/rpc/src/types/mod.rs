@@ -1,4 +1,4 @@
-//! Wire types of parameters and results.
+//! The JSON types of RPC parameters and results, with their parsing and validation.
 
 mod arguments;
 mod block_selector;

@@ -7,12 +7,13 @@ use althing_types::text::shortened;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A number of 64 bits: written as `0x` and hex digits without leading zeros, read also with them or as a JSON number.
+/// A 64-bit number in Ethereum's JSON form: `0x` and hex digits without leading zeros. Parsing also accepts leading
+/// zeros and plain JSON numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Quantity(pub(crate) u64);
 
 impl Quantity {
-    /// Reads the text form.
+    /// Parses a `0x`-prefixed hex number. Returns `None` if it is malformed or exceeds 64 bits.
     pub(crate) fn parse(text: &str) -> Option<u64> {
         let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"))?;
         (!digits.starts_with('+')).then_some(())?;
@@ -56,7 +57,7 @@ impl<'de> Deserialize<'de> for Quantity {
     }
 }
 
-/// Reads a storage slot: hex of 1 to 64 digits with `0x`, as a quantity or as 32 bytes.
+/// Parses a storage slot: `0x` and 1 to 64 hex digits, with or without leading zeros.
 pub(crate) fn slot(text: &str) -> Option<U256> {
     let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"))?;
     let accepted = (1..=64).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_hexdigit());

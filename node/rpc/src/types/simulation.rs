@@ -1,4 +1,4 @@
-//! The first parameter of `eth_simulateV1`.
+//! Parses the first parameter of `eth_simulateV1`, which lists the blocks and calls to simulate.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +10,7 @@ use crate::backend::SimulationFault;
 use crate::error::RpcError;
 use crate::types::{AccountOverrideObject, BlockOverridesObject, CallArguments, block_overrides, state_overrides};
 
+/// The JSON form of an `eth_simulateV1` request.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SimulationArguments {
@@ -28,7 +29,8 @@ struct BlockArguments {
 }
 
 impl SimulationArguments {
-    /// The simulation for the chain with this id. The overrides of all blocks together name at most `limit` accounts and slots.
+    /// Validates and converts an `eth_simulateV1` request for the chain `chain_id`. The state overrides of all blocks
+    /// may have at most `limit` accounts and slots in total.
     pub(crate) fn simulation(self, chain_id: u64, limit: usize) -> Result<Simulation, RpcError> {
         if self.block_state_calls.is_empty() {
             return Err(RpcError::invalid("empty input: blockStateCalls has no block"));

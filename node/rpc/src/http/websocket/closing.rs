@@ -1,7 +1,7 @@
-//! Closing a connection with a reason.
+//! Closes a WebSocket with an error status and a reason.
 //!
-//! The transport has no call for that. When its input ends, it sends what is queued and then a close frame that says "normal", after
-//! which clients do not reconnect. That frame is replaced on its way out.
+//! jsonrpsee has no API for this. When its input ends, it sends what is queued and then a "normal closure" frame, after
+//! which clients do not reconnect. This module replaces that frame as it is written.
 
 use std::io;
 use std::pin::Pin;
@@ -11,19 +11,21 @@ use bytes::{Buf, Bytes};
 use parking_lot::Mutex;
 use tokio::io::AsyncWrite;
 
-/// The transport's frame, which it writes in one piece. No JSON ends in these bytes.
+/// The "normal closure" WebSocket frame, which jsonrpsee writes in one piece. No JSON ends in these bytes, so they
+/// cannot be mistaken for data.
 const NORMAL: [u8; 4] = [0x88, 2, 0x03, 0xe8];
-/// The status of a server that cannot fulfil a request (RFC 6455, 7.4.1).
+/// The WebSocket close code for a server that cannot fulfil a request (RFC 6455, 7.4.1).
 const STATUS: [u8; 2] = 1011_u16.to_be_bytes();
-/// A control frame holds 125 bytes, with the status.
+/// The maximum length of a close reason. A control frame holds 125 bytes, two of which are the status code.
 const REASON_BYTES_MAX: usize = 123;
 
-/// The unwritten part of the close frame, once there is a reason.
+/// The unwritten bytes of the close frame with which the server ends a WebSocket, or `None` if it is not closing.
 #[derive(Debug, Default)]
 pub(crate) struct Closing(Mutex<Option<Bytes>>);
 
 impl Closing {
-    /// The first reason counts. It is ASCII, so it can be cut anywhere.
+    /// Prepares a close frame with this reason, unless one is already prepared. `reason` must be ASCII, because it may
+    /// be truncated at any byte.
     pub(crate) fn begin(&self, reason: &str) {
         let reason = reason.get(..REASON_BYTES_MAX).unwrap_or(reason).as_bytes();
         let head = [0x88, (STATUS.len() + reason.len()) as u8];
@@ -35,7 +37,8 @@ impl Closing {
         self.0.lock().is_some()
     }
 
-    /// Writes `bytes`, or the frame with the reason in place of the transport's.
+    /// Writes `bytes` to the stream. If they are jsonrpsee's normal close frame and a reason has been set, writes the
+    /// frame with that reason instead.
     pub(super) fn poll_write(
         &self,
         stream: &mut (impl AsyncWrite + Unpin),

@@ -1,4 +1,5 @@
-//! The ends of messages in a stream of frames (RFC 6455, 5.2). The transport judges everything else.
+//! Finds the message boundaries in a stream of WebSocket frames (RFC 6455, 5.2), and enforces size limits. All other
+//! validation is left to jsonrpsee.
 
 use std::io;
 
@@ -7,32 +8,34 @@ use bytes::{Buf, Bytes, BytesMut};
 use super::over_long::OverLong;
 use crate::http::body::COMMAS_MAX;
 
-/// Frames of one message at most, since the transport decodes them all without a pause. Fragments of 256 bytes make 16 MiB.
+/// The maximum number of frames in one WebSocket message, because jsonrpsee decodes them all without yielding. It
+/// allows 16 MiB in fragments of 256 bytes.
 const FRAMES_MAX: usize = 1 << 16;
 
-/// The longest frame that is read to its end in order to refuse it, bytes.
+/// The largest oversized frame, in bytes, that is skipped and answered with an error. A larger one closes the
+/// connection.
 const DISCARDED_MAX: usize = 128 << 20;
 
-/// A whole message.
+/// A complete WebSocket message, still in its wire encoding.
 pub(crate) struct Message {
     pub(crate) bytes: Bytes,
-    /// The number of frames that end in `bytes`.
+    /// The number of WebSocket frames in `bytes`.
     pub(crate) frames: usize,
 }
 
-/// The bytes of a client that the transport does not have yet.
+/// Buffers a client's WebSocket bytes until they form a complete message.
 #[derive(Debug, Default)]
 pub(crate) struct Frames {
     bytes: BytesMut,
-    /// The length of the whole frames at the start of `bytes`.
+    /// The total length of the complete frames at the start of `bytes` that have been scanned.
     scanned: usize,
-    /// The number of those frames.
+    /// The number of complete frames scanned for the current message.
     frames: usize,
-    /// The payload of the fragments among them; none between messages.
+    /// The payload bytes received so far for a fragmented message, or `None` between messages.
     fragments: Option<usize>,
-    /// The commas in them.
+    /// The number of commas in the current message so far, which bounds its JSON values.
     commas: usize,
-    /// The over-long frame that is arriving.
+    /// The oversized frame that is currently being discarded, if any.
     over_long: Option<OverLong>,
 }
 
@@ -41,12 +44,12 @@ struct Header {
     is_control: bool,
     mask: [u8; 4],
     payload: usize,
-    /// Of the header alone.
+    /// The length of the frame header in bytes, without the payload.
     length: usize,
 }
 
 impl Header {
-    /// None while it is incomplete.
+    /// Parses the WebSocket frame header at the start of `bytes`, or returns `None` if it is incomplete.
     fn read(bytes: &[u8]) -> Option<Self> {
         let mut rest = bytes;
         let first = rest.try_get_u8().ok()?;
@@ -76,12 +79,16 @@ impl Frames {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// The number of bytes that are held.
+    /// Returns the number of buffered bytes.
     pub(super) fn len(&self) -> usize {
         self.bytes.len()
     }
 
-    /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload, or a message has too many values or frames.
+    /// Removes and returns the next complete message, including any control frames between its fragments. Returns
+    /// `None` if more bytes are needed.
+    ///
+    /// A single frame with more than `limit` bytes of payload is replaced by a short request that yields an error.
+    /// Fails if a fragmented message exceeds `limit`, or if a message has too many values or frames.
     pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Message>> {
         while self.over_long.is_none() {
             let rest = self.bytes.get(self.scanned..).unwrap_or_default();

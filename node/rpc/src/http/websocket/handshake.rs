@@ -1,9 +1,10 @@
-//! The byte at which a connection changes from HTTP to WebSocket frames.
+//! Finds the exact point in the byte stream at which a connection switches from HTTP to WebSocket frames.
 
 use parking_lot::Mutex;
 
-/// Follows the bytes that the HTTP server has read since its last response. It hands bytes after a request's head to the WebSocket
-/// transport directly, so that an upgrade is safe only when there are none. A client must not send any (RFC 6455, 4.1).
+/// Tracks whether the HTTP server has read past the headers of the current request. Such bytes would reach the
+/// WebSocket decoder unchecked, so an upgrade is safe only if there are none. A client must not send any (RFC 6455,
+/// 4.1).
 #[derive(Debug, Default)]
 pub(crate) struct Handshake(Mutex<Position>);
 
@@ -39,7 +40,8 @@ impl Handshake {
         }
     }
 
-    /// Takes all further bytes for frames. Returns false, and changes nothing, unless exactly one head was read.
+    /// Switches the connection to WebSocket frames. Returns false, and changes nothing, unless reading stopped exactly
+    /// at the end of the request's headers.
     pub(crate) fn upgrade(&self) -> bool {
         let mut position = self.0.lock();
         let is_at_end = *position == Position::AfterHead;

@@ -1,7 +1,7 @@
-//! WebSocket messages reach the transport only when they have arrived whole.
+//! Buffers WebSocket messages, and passes them to jsonrpsee only when they are complete.
 //!
-//! The transport allocates the length that a frame announces: 14 bytes of a client would take 16 MiB of this node. Here memory grows
-//! with the bytes that arrive, and is charged to the client like that of HTTP bodies.
+//! jsonrpsee allocates the length that a frame announces, so a 14-byte header could take 16 MiB of the node's memory.
+//! Here, buffers grow only as bytes arrive, and count towards the same per-client limit as HTTP bodies.
 
 mod closing;
 mod frames;

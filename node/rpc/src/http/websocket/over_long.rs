@@ -1,15 +1,18 @@
-//! A frame that is longer than a request may be. It is discarded as it arrives, and a short request with its id takes its place: clients
-//! match answers by id, and would wait forever after an error without one.
+//! Handles a WebSocket frame that exceeds the request size limit. The frame is discarded as it arrives, and replaced by
+//! a short request with the same id that yields an error. Clients match responses by id, and would wait forever after
+//! an error without one.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use serde_json::{Value, json};
 
-/// The method of the short request. JSON-RPC 2.0, section 4, reserves names that begin with `rpc.`.
+/// The internal method that stands in for an oversized WebSocket request, and always returns an error. JSON-RPC 2.0,
+/// section 4, reserves names that begin with `rpc.`.
 pub(crate) const OVER_LONG: &str = "rpc.overLong";
-/// Bytes of the payload that are kept at each end.
+/// The number of bytes kept from each end of an oversized payload, in order to find the request id.
 const END_BYTES: usize = 128;
 
-/// One such frame while it arrives.
+/// An oversized WebSocket frame that is being discarded. Only its first and last bytes are kept, to find the request
+/// id.
 #[derive(Debug)]
 pub(super) struct OverLong {
     mask: [u8; 4],
@@ -20,7 +23,7 @@ pub(super) struct OverLong {
 }
 
 impl OverLong {
-    /// A frame with this mask and so many bytes of payload.
+    /// Starts to discard a frame with this masking key and `payload` bytes.
     pub(super) const fn new(mask: [u8; 4], payload: usize) -> Self {
         Self {
             mask,
@@ -31,7 +34,8 @@ impl OverLong {
         }
     }
 
-    /// Takes its payload from `bytes`. Returns the frame that replaces it when it has ended.
+    /// Consumes the oversized frame's payload from `bytes`. Once all of it has arrived, returns the short frame that
+    /// replaces it.
     pub(super) fn discard(&mut self, bytes: &mut BytesMut) -> Option<Bytes> {
         let piece = bytes.split_to(bytes.len().min(self.payload - self.read));
         let unmasked = |from: usize, to: usize| {
@@ -45,7 +49,8 @@ impl OverLong {
         (self.read == self.payload).then(|| self.replacement())
     }
 
-    /// The id before or after the parameters; null for a batch, or when there is none.
+    /// Extracts the JSON-RPC id from the retained start or end of the payload. Returns null for a batch, or if no id is
+    /// found.
     fn id(&self) -> Value {
         let head = String::from_utf8_lossy(&self.head);
         let tail = String::from_utf8_lossy(&self.tail);
@@ -61,7 +66,8 @@ impl OverLong {
         found.filter(|id| id.is_u64() || id.is_string()).unwrap_or_default()
     }
 
-    /// A text frame with a mask of zeros.
+    /// Builds the text frame that replaces the oversized one: a call of `OVER_LONG` with the same id, masked with
+    /// zeros.
     fn replacement(&self) -> Bytes {
         let request = json!({"jsonrpc": "2.0", "id": self.id(), "method": OVER_LONG}).to_string();
         let mut frame = BytesMut::from(&[0x81][..]);

@@ -1,4 +1,4 @@
-//! The stream between a socket and the transport.
+//! The stream wrapper that buffers WebSocket messages between the socket and jsonrpsee.
 
 use std::io;
 use std::pin::Pin;
@@ -17,25 +17,25 @@ use crate::limits::flow_control::FlowControl;
 use crate::limits::permits::{ClientId, Permit};
 use crate::session::ListenerContext;
 
-/// Bytes read from the socket at once.
+/// The maximum number of bytes in one read from the socket.
 const READ_BYTES: usize = 16 << 10;
 
-/// Passes HTTP through, and after an upgrade whole messages only.
+/// A stream wrapper that passes HTTP through unchanged, and after a WebSocket upgrade yields only complete messages.
 pub(crate) struct WholeMessages<S> {
     stream: S,
     context: Arc<ListenerContext>,
     flow: Arc<FlowControl>,
     client_id: ClientId,
     frames: Frames,
-    /// The rest of the message that the transport is reading.
+    /// The part of the current complete message that jsonrpsee has not read yet.
     whole: Bytes,
     queue: DecodeQueue,
-    /// Ends when the transport may have that message.
+    /// A task that finishes when it is this client's turn to have the buffered message decoded.
     turn: Option<AbortOnDropHandle<()>>,
     memory: Vec<Permit>,
-    /// The time by which a message that holds permits must be whole.
+    /// The time by which a large message, which holds memory permits, must have arrived completely.
     deadline: Option<Pin<Box<Sleep>>>,
-    /// Whether a message was discarded: the bytes that follow are no frames.
+    /// Whether a read has failed and the buffer was discarded. Frame boundaries are then lost, so all later reads fail.
     has_failed: bool,
 }
 
@@ -56,7 +56,8 @@ impl<S> WholeMessages<S> {
         }
     }
 
-    /// Fails, which ends the connection, when the client's long requests fill its share.
+    /// Buffers received bytes and acquires memory permits for them. Fails, which closes the connection, if the client
+    /// can get no more permits.
     fn hold(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.frames.push(bytes);
         while self.memory.len() < permits_for(self.frames.len()) {
@@ -69,7 +70,8 @@ impl<S> WholeMessages<S> {
 }
 
 impl<S: AsyncRead + Unpin> WholeMessages<S> {
-    /// Reads until there is a whole message and its turn has come, or the stream ends.
+    /// Reads until a complete message is buffered and it is the client's turn to have it decoded, or until the stream
+    /// ends.
     fn poll_message(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.whole.is_empty() {
             if let Some(Message { bytes, frames }) = self.frames.pop(self.context.limits.body_bytes as usize)? {
@@ -117,7 +119,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
         if let Err(error) = ready!(this.poll_message(cx)) {
-            // The transport drops this stream later. Until then its permits would be missing, and other long messages would fail too.
+            // Release the permits now. jsonrpsee drops this stream only later, and other large messages could fail in
+            // the meantime.
             this.memory.clear();
             (this.frames, this.has_failed) = (Frames::default(), true);
             return Poll::Ready(Err(error));
