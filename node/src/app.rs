@@ -1,4 +1,8 @@
-//! The node as a whole: config → built (files read, ledgers open, ports bound; may fail) → running, until SIGTERM.
+//! Starts and stops the node.
+//!
+//! Start-up reads the files, binds the peer port, opens the groups, and then starts the RPC and metrics servers and the
+//! file watcher. The peer port comes first, so that no ledger is opened if the node's identity is invalid or another
+//! process already runs it.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -36,7 +40,7 @@ use crate::supervisor::reload::{ReloadContext, Watcher};
 use crate::tls::rpc::{JsonRpc, RpcListenerTls};
 use crate::tls::{channel, token_file};
 
-/// How long connections may take to end once the node stops.
+/// How long a stopping node waits for its RPC connections to close.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// Runs a node until SIGTERM or SIGINT.
@@ -52,7 +56,7 @@ pub async fn run(files: NodeFiles, config: NodeConfig) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A running node.
+/// A running node, with its groups, peer network and servers.
 #[derive(Debug)]
 pub struct Node {
     groups: Arc<Groups>,
@@ -64,7 +68,12 @@ pub struct Node {
 }
 
 impl Node {
-    /// Reads every file, opens every ledger, binds every port, and starts.
+    /// Reads the node's files, binds its ports and starts its groups.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key, certificates or other node-wide files are invalid, or a port cannot be bound. A group that
+    /// cannot start only raises an alarm.
     pub async fn build(files: NodeFiles, config: NodeConfig) -> anyhow::Result<Self> {
         // Created before the files are read, so that no later change is missed.
         let watcher = Watcher::new(&files, &config);
@@ -172,11 +181,12 @@ impl Node {
         })
     }
 
+    /// Returns the address to which the JSON-RPC listener is bound.
     pub fn rpc_address(&self) -> SocketAddr {
         self.rpc.local_addr
     }
 
-    /// The address of `/metrics`, `/livez` and `/readyz`.
+    /// Returns the address at which `/metrics`, `/livez` and `/readyz` are served.
     pub const fn admin_address(&self) -> SocketAddr {
         self.admin
     }
@@ -201,7 +211,8 @@ impl Node {
     }
 }
 
-/// Stops the groups when the start fails after theirs. They have read and deleted their saved pools, and only a stop writes those again.
+/// A guard that stops the groups if the rest of the node's start-up fails. Starting a group consumes its saved
+/// transaction pool, and only an orderly stop saves it again.
 struct StopGroups(Option<Arc<Groups>>);
 
 impl Drop for StopGroups {
@@ -212,11 +223,12 @@ impl Drop for StopGroups {
     }
 }
 
-/// The edition-specific components. No other code of the node branches on the edition.
+/// The components that differ between the standard and the SM cryptographic edition. No other code in the node branches
+/// on the edition.
 struct Edition {
-    /// Hashes and signatures of the ledger.
+    /// The hash and signature algorithms of the ledger.
     suite: Arc<dyn Suite>,
-    /// TLS between peers.
+    /// The TLS algorithms for connections between nodes.
     tls: TlsEdition,
     /// The suffix of FISCO's version string, from which its SDKs detect the edition.
     version_suffix: &'static str,

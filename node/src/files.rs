@@ -1,4 +1,5 @@
-//! The files of a node, read into values. Every error names the file and what to do.
+//! Locates and parses a node's configuration, key, certificate and group files. Every error names the file and suggests
+//! a fix.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
@@ -21,6 +22,7 @@ use althing_types::{B256, Genesis, GroupId, NodeId};
 
 const ISSUED: &str = "put the file there that the agency issued";
 
+/// An error from reading or parsing one of the node's files.
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
     #[error("{file}: cannot be read: {source}; {advice}")]
@@ -30,16 +32,16 @@ pub enum FilesError {
         /// The suggested remedy.
         advice: &'static str,
     },
-    /// `config.ini` or a `group.N.ini`.
+    /// `config.ini` or a `group.N.ini` is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// A `group.N.genesis`.
+    /// A `group.N.genesis` is invalid.
     #[error(transparent)]
     Genesis(#[from] GenesisError),
-    /// `nodes.json`.
+    /// The peer list `nodes.json` is invalid.
     #[error(transparent)]
     Nodes(#[from] NodesJsonError),
-    /// A value that another component rejects.
+    /// A file has other invalid content, such as a malformed key, certificate or checkpoint.
     #[error("{file}: {what}")]
     Value {
         file: PathBuf,
@@ -57,7 +59,7 @@ pub struct NodeFiles {
 }
 
 impl NodeFiles {
-    /// The files beside this `config.ini`.
+    /// Creates a reader for the node with this `config.ini`. Other paths are resolved against that file's folder.
     pub fn new(config_file: &Path) -> Self {
         let base = match config_file.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => parent.to_path_buf(),
@@ -76,12 +78,12 @@ impl NodeFiles {
         Self { ports, ..self }
     }
 
-    /// The folder that relative paths start from.
+    /// Returns the folder of `config.ini`, against which relative paths are resolved.
     pub fn base(&self) -> &Path {
         &self.base
     }
 
-    /// Reads `config.ini`.
+    /// Reads `config.ini` and applies any port overrides. Fails if the file is unreadable or invalid.
     pub fn config(&self) -> Result<NodeConfig, FilesError> {
         let text = read(&self.config_file, "give the path of config.ini with -c")?;
         let mut config = parse_node_config(&name(&self.config_file), &text)?;
@@ -91,7 +93,8 @@ impl NodeFiles {
             config.rpc.listen_port = ports.rpc;
             config.metrics.listen_port = ports.metrics;
         }
-        // Asked once, so that a lack of file descriptors at a reload does not pass for a changed address.
+        // This is tested only once, so that a lack of file descriptors during a reload is not mistaken for a changed
+        // address.
         static HAS_IPV6: LazyLock<bool> = LazyLock::new(|| UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok());
         for ip in [
             &mut config.p2p.listen_ip,
@@ -108,7 +111,7 @@ impl NodeFiles {
         self.base.join(&config.security.data_path).join(file)
     }
 
-    /// The files that trigger a reload when they change: certificates, lists, peers.
+    /// Returns the files that trigger a reload when they change: `config.ini`, keys, certificates and the peer list.
     pub fn watched(&self, config: &NodeConfig) -> Vec<PathBuf> {
         let security = &config.security;
         let mut watched = vec![
@@ -134,22 +137,22 @@ impl NodeFiles {
         watched
     }
 
-    /// A key beside `config.ini`.
+    /// Reads a private key, from a path relative to the node's folder, and returns it as unencrypted PEM.
     pub(crate) fn key_pem(&self, file: &str) -> Result<PemText, FilesError> {
         key_text(&self.base.join(file))
     }
 
-    /// Certificates beside `config.ini`.
+    /// Reads certificates, from a path relative to the node's folder, and returns them as PEM.
     pub(crate) fn pem(&self, file: &str) -> Result<PemText, FilesError> {
         pem_text(self.base.join(file))
     }
 
-    /// The node's certificate for peer connections.
+    /// Reads the certificate chain that the node presents to its peers.
     pub(crate) fn own_certificate(&self, config: &NodeConfig) -> Result<PemText, FilesError> {
         pem_text(self.security(config, &config.security.certificate))
     }
 
-    /// The chain certificates that are trusted between peers.
+    /// Reads the consortium's root certificates, against which peers are verified.
     pub(crate) fn chain_certificates(&self, config: &NodeConfig) -> Result<PemText, FilesError> {
         pem_text(self.security(config, &config.security.chain_certificates))
     }
@@ -158,7 +161,7 @@ impl NodeFiles {
         self.base.join(&config.p2p.nodes_path).join(&config.p2p.nodes_file)
     }
 
-    /// The node's private key.
+    /// Reads the node's private key. Fails if it is unreadable, or not on the curve that `suite` requires.
     pub fn key(&self, config: &NodeConfig, suite: &dyn Suite) -> Result<Arc<dyn NodeKey>, FilesError> {
         let file = self.security(config, &config.security.key);
         let wrong = |why: String| FilesError::Value {
@@ -174,7 +177,8 @@ impl NodeFiles {
         suite.node_key(&key.to_pem()).map_err(|e| wrong(e.to_string()))
     }
 
-    /// The network's reloadable settings: certificates, trust, lists and peers.
+    /// Reads the peer network's reloadable settings: key, certificates, blacklist, whitelist and peer addresses. Fails
+    /// if a file is unreadable or invalid.
     pub fn network_settings(&self, config: &NodeConfig) -> Result<Settings, FilesError> {
         Ok(Settings {
             certificate: self.own_certificate(config)?,
@@ -203,7 +207,7 @@ impl NodeFiles {
         })
     }
 
-    /// Applies to both the peer port and RPC.
+    /// Returns the configured certificate blacklist, which applies to both peers and RPC clients.
     pub(crate) fn blacklist(&self, config: &NodeConfig) -> Result<Blacklist, FilesError> {
         let serial = |text: &String| {
             text.parse()
@@ -219,7 +223,7 @@ impl NodeFiles {
         })
     }
 
-    /// The peers of `config.ini` and of the optional `nodes.json`.
+    /// Returns the peer addresses from `config.ini` and the optional `nodes.json`, without duplicates.
     fn peers(&self, config: &NodeConfig) -> Result<Vec<PeerAddress>, FilesError> {
         let mut addresses: Vec<String> = config.p2p.nodes.iter().map(ToString::to_string).collect();
         let file = self.nodes_json(config);
@@ -240,22 +244,22 @@ impl NodeFiles {
         addresses.iter().map(parse).collect()
     }
 
-    /// The folder of all groups' data.
+    /// Returns the folder that holds the data of all groups.
     pub fn data_folder(&self, config: &NodeConfig) -> PathBuf {
         self.base.join(&config.groups.data_path)
     }
 
-    /// The folder of a group's data.
+    /// Returns the folder with one group's ledger and vote log.
     pub fn group_data(&self, config: &NodeConfig, group: GroupId) -> PathBuf {
         self.data_folder(config).join(format!("group{group}"))
     }
 
-    /// The folder of the group files.
+    /// Returns the folder with the groups' configuration files, such as `group.N.genesis`.
     pub fn group_folder(&self, config: &NodeConfig) -> PathBuf {
         self.base.join(&config.groups.config_path)
     }
 
-    /// The groups that have a `group.N.genesis`.
+    /// Returns the ids of the groups that have a `group.N.genesis`. Fails if the folder cannot be read.
     pub fn group_ids(&self, config: &NodeConfig) -> Result<BTreeSet<GroupId>, FilesError> {
         let folder = self.group_folder(config);
         let failed = |source| FilesError::Read {
@@ -270,19 +274,19 @@ impl NodeFiles {
         Ok(groups)
     }
 
-    /// The two files of a group: `group.N.genesis` and `group.N.ini`.
+    /// Returns the paths of a group's `group.N.genesis` and `group.N.ini`, in that order.
     pub fn group_paths(&self, config: &NodeConfig, group: GroupId) -> (PathBuf, PathBuf) {
         let folder = self.group_folder(config);
         let file = |kind: &str| folder.join(format!("group.{group}.{kind}"));
         (file("genesis"), file("ini"))
     }
 
-    /// The path of the optional `group.N.checkpoint`.
+    /// Returns the path of a group's optional `group.N.checkpoint`.
     pub fn checkpoint_path(&self, config: &NodeConfig, group: GroupId) -> PathBuf {
         self.group_folder(config).join(CheckpointFile::name(group))
     }
 
-    /// The path of the optional `group.N.recovery`.
+    /// Returns the path of a group's optional `group.N.recovery`.
     pub fn recovery_path(&self, config: &NodeConfig, group: GroupId) -> PathBuf {
         self.group_folder(config).join(format!("group.{group}.recovery"))
     }
@@ -301,7 +305,8 @@ impl NodeFiles {
         }
     }
 
-    /// All that the files say about a group. Its store is not connected yet.
+    /// Reads a group's genesis, settings, checkpoint and recovery files. The result's external database (`store`) is
+    /// left for the caller to set.
     pub(crate) fn group_spec(
         &self,
         config: &NodeConfig,
@@ -327,7 +332,11 @@ impl NodeFiles {
         })
     }
 
-    /// Reads a group's genesis and its settings (defaults where that file is missing).
+    /// Reads a group's genesis and settings. A missing `group.N.ini` gives the default settings.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file is unreadable or invalid, or if the genesis has another group id than its file name.
     pub fn group(&self, config: &NodeConfig, group: GroupId) -> Result<GroupFiles, FilesError> {
         let (genesis_file, settings_file) = self.group_paths(config, group);
         let text = read(&genesis_file, "make it readable")?;
@@ -358,11 +367,12 @@ impl NodeFiles {
 /// The parsed `group.N.genesis` and `group.N.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupFiles {
-    /// `group.N.genesis`.
+    /// The group's initial configuration, from `group.N.genesis`.
     pub genesis: Genesis,
-    /// `group.N.ini`.
+    /// This node's settings for the group, from `group.N.ini`.
     pub config: GroupConfig,
-    /// Keccak-256 of the text of `group.N.ini` without its allowlist; none where there is no such file.
+    /// The Keccak-256 of `group.N.ini` without its reloadable allowlist, or `None` if there is no such file. A change
+    /// shows that a restart is needed.
     pub settings_digest: Option<B256>,
 }
 
@@ -387,7 +397,8 @@ fn key_text(path: &Path) -> Result<PemText, FilesError> {
     ))
 }
 
-/// Opens `node.key` with the passphrase in `node.key.passphrase`, if that exists.
+/// Reads a key file and parses it with `open`, passing the contents of `<file>.passphrase` if that exists. `advice` and
+/// `wrong` supply the errors for an unreadable and an invalid file.
 fn read_key<T>(
     file: &Path,
     advice: &'static str,
@@ -410,7 +421,8 @@ fn read_bytes(file: &Path, advice: &'static str) -> Result<Vec<u8>, FilesError> 
     })
 }
 
-/// On Linux `::` takes IPv4 too. A kernel without IPv6 refuses it, and has only `0.0.0.0` to offer.
+/// Returns the address to bind for `ip`. On Linux, `::` accepts IPv4 too, but a kernel without IPv6 rejects it, so
+/// `0.0.0.0` is used there.
 fn usable(ip: IpAddr, has_ipv6: impl Fn() -> bool) -> IpAddr {
     if ip == Ipv6Addr::UNSPECIFIED && !has_ipv6() {
         Ipv4Addr::UNSPECIFIED.into()

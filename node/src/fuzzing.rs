@@ -1,4 +1,4 @@
-//! The decoders of bytes from members and clients, for the fuzzer (`fuzz/`) alone.
+//! Entry points that expose the decoders of peers' and clients' input to the fuzz targets in `fuzz/`.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use althing_replication::sync::SyncMessage;
 use althing_replication::{bundles, compact, gossip, rollback_check, snapshot};
 use althing_types::{Header, NodeId, RecoveredTransaction, Transaction};
 
-/// Statuses, block requests, blocks, the search for a fork, and the parts of a snapshot.
+/// Fuzzes the decoders of the messages for block sync, fork detection and snapshot transfer.
 pub fn sync_message(data: &[u8]) {
     let _ = SyncMessage::decode(data);
     let _ = ForkMessage::decode(data);
@@ -19,13 +19,13 @@ pub fn sync_message(data: &[u8]) {
     let _ = snapshot::list::<Header>(data, snapshot::HEADERS_MAX);
 }
 
-/// Compact consensus messages, and the requests and answers for their transactions; marks.
+/// Fuzzes the decoders of compact consensus messages, and of the messages that detect a rolled-back vote log.
 pub fn compact_message(data: &[u8]) {
     let _ = compact::Message::decode(data);
     let _ = rollback_check::Message::decode(data);
 }
 
-/// Transactions as peers send them.
+/// Fuzzes the decoders of gossiped transactions and transaction hashes.
 pub fn transactions(data: &[u8]) {
     let _ = gossip::decode(data);
     let _ = gossip::decode_hashes(data);
@@ -36,7 +36,8 @@ pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<RecoveredTr
     recover(suite, 1, Arc::new(transaction))
 }
 
-/// A peer's message about bundles, through the relay. Every certificate passes, so that the signature is reached.
+/// Fuzzes the bundle relay with one message from a peer. Every certificate is accepted, so that the input reaches the
+/// signature check.
 pub fn bundle_message(data: &[u8]) {
     struct Credulous;
     impl bundles::Certifier for Credulous {

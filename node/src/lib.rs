@@ -1,13 +1,36 @@
-//! The ledger node: the shell around the pure crates.
+//! The ledger node, `althing-node`. It runs a replica (the crate `althing-replica`) for each of its groups, and
+//! connects them to the peer network, the RPC server and the disk.
 //!
 //! ```text
-//! config.ini, conf/ ──files──▶ app ──▶ network (TLS, peers) ◀──frames──▶ group 1 … group N (threads each)
-//!                               │                                         consensus, executor, sync, gossip, pool
-//!                               └────▶ rpc, admin port ───reads, submits──▶ ledger (RocksDB)
+//! program ─▶ app ─▶ supervisor ◀── files (config.ini, conf/)
+//!                       │ starts
+//!                       ▼
+//! clients ─▶ backend ─▶ group (one for each ledger) ◀─▶ peers
+//!                       ├─▶ backup
+//!                       └─▶ metrics ─▶ admin
 //! ```
 //!
-//! Invariants: a group's failure affects no other group; nothing is acknowledged before it is durable; the consensus receives the time
-//! as input and never reads a clock.
+//! # Modules
+//!
+//! - `program` parses the arguments, and `app` starts and stops the node. `commands` has the subcommands that do one
+//!   job and exit. `release` lists the protocols and formats that the program supports.
+//! - `files` reads the node's configuration, keys and certificates.
+//! - `supervisor` starts and stops groups, reloads changed files, and reopens groups after a temporary fault.
+//! - `group` runs one group's replica. Its documentation describes the threads.
+//! - `backend` implements the traits through which `althing-rpc` reaches the groups.
+//! - `tls` authenticates clients by certificate or admin token, and configures TLS to S3 and Vault.
+//! - `relay` carries the messages that belong to no group: those between applications (AMOP), and agencies' signed
+//!   bundles.
+//! - `backup` backs up and restores ledgers (ADR 0095), and `encryption` manages the key for encryption at rest (ADR
+//!   0096).
+//! - `admin` serves `/livez`, `/readyz`, `/metrics` and `/status`, and `metrics` defines the metrics.
+//! - `os` has clocks, logging, durable file writes and resource limits.
+//!
+//! # Invariants
+//!
+//! - The failure of one group affects no other group.
+//! - Nothing is acknowledged to a client before it is durable.
+//! - The consensus receives the time as an input, and never reads a clock.
 
 pub mod admin;
 pub mod app;

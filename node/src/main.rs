@@ -2,7 +2,8 @@
 
 use std::process::ExitCode;
 
-// glibc's allocator keeps the memory of large answers in the arena of each thread that ever built one, so that the peaks of clients add up.
+// glibc's allocator retains the memory of large responses in the arena of every thread that built one, so those peaks
+// would add up.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -1,5 +1,5 @@
-//! The program `althing-node`: its arguments, its exit code. `main.rs` only calls it, so that linking the program another
-//! way (statically, for the image) compiles nothing again.
+//! The command line and exit code of `althing-node`. This is in the library rather than in `main.rs`, so that linking
+//! the program statically for the container image recompiles nothing.
 
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -43,7 +43,8 @@ enum Mode {
     Backup(backup::Options),
 }
 
-/// Runs a node until SIGTERM. A start-up error is written as one line to standard error and to the log.
+/// Parses the arguments, and runs a subcommand or else the node until SIGTERM. A start-up error is written as one line
+/// to standard error and to the log.
 pub fn main(release: Release) -> ExitCode {
     release.install();
     let arguments = Arguments::parse();

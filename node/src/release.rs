@@ -1,4 +1,5 @@
-//! The numbers by which one release of the program differs from the next (docs/operations/upgrade.md).
+//! The peer protocols, ledger formats and protocol versions that a release of the program supports
+//! (docs/operations/upgrade.md).
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -9,7 +10,8 @@ use althing_ledger::format::{self, Migration};
 
 static OF_PROGRAM: OnceLock<Release> = OnceLock::new();
 
-/// A program's `main` names its release. No setting, argument or variable can, so a node supports exactly what it was built with.
+/// The peer protocols, ledger migrations and protocol versions that a build supports. Only the program's `main` can set
+/// them, so no configuration can change them.
 #[derive(Clone, Debug)]
 pub struct Release {
     pub peer_protocols: RangeInclusive<u16>,
@@ -18,7 +20,7 @@ pub struct Release {
 }
 
 impl Release {
-    /// That of `althing-node`.
+    /// The protocols and formats that this version of `althing-node` supports.
     pub const THIS: Self = Self {
         peer_protocols: althing_network::PEER_PROTOCOLS,
         migrations: format::MIGRATIONS,
@@ -29,7 +31,7 @@ impl Release {
         format::install(OF_PROGRAM.get_or_init(|| self).migrations);
     }
 
-    /// That of this process.
+    /// Returns the release that this process's `main` installed, or `THIS` by default.
     pub(crate) fn running() -> &'static Self {
         OF_PROGRAM.get_or_init(|| Self::THIS)
     }

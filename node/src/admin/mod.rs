@@ -1,6 +1,8 @@
-//! The port for probes and monitoring: `/livez`, `/readyz`, `/metrics`, `/status`. Bound to loopback unless configured.
+//! The HTTP server for health probes and monitoring: `/livez`, `/readyz`, `/metrics` and `/status`. It listens on
+//! loopback by default.
 //!
-//! When there are too many connections, the address with the most loses its oldest, so that a flood displaces no probe.
+//! At the connection limit, it closes the oldest connection of the address that has the most, so that a flood cannot
+//! lock out the probes.
 
 pub mod sampler;
 
@@ -30,29 +32,31 @@ use tokio_util::sync::CancellationToken;
 use crate::admin::sampler::Sampler;
 use crate::backend::NodeRpc;
 
-/// Enough for a kubelet, several Prometheus servers and manual requests.
+/// The maximum number of connections to the metrics port: enough for a kubelet, several Prometheus servers and manual
+/// requests.
 const CONNECTIONS_MAX: usize = 64;
 /// How long a connection may wait for its next request: longer than the usual pause between two scrapes.
 const IDLE: Duration = Duration::from_secs(90);
 /// The pause after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The data sources of the admin port.
+/// The server for health probes, metrics and the node's status.
 #[derive(Clone, Debug)]
 pub struct Admin {
     registry: Arc<Registry>,
     sampler: Arc<Sampler>,
-    /// Weak, so that an idle connection does not keep a stopped node's ledgers open.
+    /// The source of `/status`. The reference is weak, so that an idle connection does not keep a stopped node's
+    /// ledgers open.
     node: Weak<NodeRpc>,
 }
 
-/// The port cannot be bound.
+/// The error when the port for metrics and health probes cannot be bound.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "config.ini [metrics]: cannot listen at {address}: {source}; stop the process that uses this port or choose another"
 )]
 pub struct AdminError {
-    /// The configured address.
+    /// The configured address that could not be bound.
     pub address: SocketAddr,
     pub source: std::io::Error,
 }
@@ -72,7 +76,11 @@ impl Admin {
         }
     }
 
-    /// Listens and serves until `stop`.
+    /// Binds `address` and serves it in the background until `stop` is cancelled. Returns the bound address.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address cannot be bound.
     pub async fn serve(self, address: SocketAddr, stop: CancellationToken) -> Result<SocketAddr, AdminError> {
         let failed = |source| AdminError { address, source };
         let listener = TcpListener::bind(address).await.map_err(failed)?;
@@ -128,9 +136,12 @@ async fn accept(listener: TcpListener, router: Router, stop: CancellationToken) 
     }
 }
 
-/// `/readyz` requires every group to be in sync and connected, and `?group=N` only that group. `?group=any` requires at least one, so that
-/// a stalled group does not take clients away from the node's other groups. `?among=1,2` is for a supervisor: it checks only these groups
-/// and ignores membership.
+/// Handles `/readyz`, responding with 200, or with 503 and the reason. By default, every group must be ready.
+///
+/// - `?group=N` checks only that group.
+/// - `?group=any` requires at least one group to serve clients, so that a stalled group does not take clients away from
+///   the node's other groups.
+/// - `?among=1,2` checks only these groups and ignores membership. It is meant for a process supervisor.
 async fn ready(State(admin): State<Admin>, Query(query): Query<ReadyQuery>) -> Response {
     let groups = &admin.sampler.groups;
     let verdict = match query.group.as_deref() {
@@ -150,7 +161,8 @@ async fn ready(State(admin): State<Admin>, Query(query): Query<ReadyQuery>) -> R
     }
 }
 
-/// The result of `althing_status`, for `kubectl althing`, whose user may hold no certificate.
+/// Handles `/status`, which returns the result of `althing_status`. It exists for `kubectl althing`, whose user may
+/// have no client certificate.
 async fn status(State(admin): State<Admin>, headers: HeaderMap) -> Response {
     if may_be_a_page(&headers) {
         let why = "/status is not for web pages: ask at an IP address or at localhost, without an Origin\n";
@@ -163,7 +175,8 @@ async fn status(State(admin): State<Admin>, headers: HeaderMap) -> Response {
     }
 }
 
-/// A page names itself in `Origin`, or in `Host` if its DNS has pointed its name at this machine.
+/// Returns whether a request may come from a web page: it has an `Origin` header, or its `Host` is a domain name, which
+/// could be DNS rebinding.
 fn may_be_a_page(headers: &HeaderMap) -> bool {
     let is_direct = |host: &HeaderValue| {
         let authority = host.to_str().ok().and_then(|text| text.parse::<Authority>().ok());

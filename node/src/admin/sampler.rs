@@ -9,6 +9,7 @@ use crate::metrics::NodeMetrics;
 use crate::supervisor::groups::Groups;
 use crate::tls::rpc::RpcListenerTls;
 
+/// Updates the gauges that are measured on demand, each time `/metrics` is requested.
 #[derive(Debug)]
 pub struct Sampler {
     pub(crate) metrics: NodeMetrics,
@@ -16,11 +17,12 @@ pub struct Sampler {
     pub(crate) network: NetworkHandle,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
     pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
-    /// The folder of the groups' data.
+    /// The node's data folder, whose file system is measured.
     pub(crate) data: PathBuf,
 }
 
 impl Sampler {
+    /// Measures the groups' health, certificate expiry and disk space, and updates their gauges.
     pub fn sample(&self) {
         for group in self.groups.running() {
             let status = group.status();

@@ -14,7 +14,8 @@ pub(super) fn rules(group: &Group, version: u32) -> Result<evm::Rules, BackendEr
     rules.map_err(|error| BackendError::Unsupported(error.to_string()))
 }
 
-/// Runs `query` with the state, block environment and overrides of `context`.
+/// Runs `query` with the state, block environment and overrides of `context`. The outer error is a storage failure or a
+/// cancellation, and the inner one is the EVM's rejection of the call.
 pub(super) fn with_state<T>(
     group: &Group,
     context: &CallContext,
@@ -25,7 +26,7 @@ pub(super) fn with_state<T>(
     let header = ledger.header(context.height).map_err(reads::error)?;
     let header = header.ok_or(BackendError::UnknownBlock(context.height))?;
     let assembler = group.assembler();
-    // The head's is known, which saves most calls from reading the state of governance.
+    // The head's configuration is cached, which saves most calls from reading the governance state.
     let config = if context.height == ledger.head().height {
         assembler.active_config().config()
     } else {

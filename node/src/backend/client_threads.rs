@@ -5,7 +5,7 @@ use std::io;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::context::TokioContext;
 
-/// A Tokio runtime that may be dropped within another one.
+/// The Tokio runtime that serves clients. Unlike a plain `Runtime`, it can be dropped from async code.
 #[derive(Debug)]
 pub(crate) struct ClientThreads {
     handle: Handle,
@@ -16,7 +16,7 @@ impl ClientThreads {
     pub(crate) fn start() -> io::Result<Self> {
         let runtime = Builder::new_multi_thread()
             .thread_name("clients")
-            // The trace of 1,024 nested calls is written by recursion.
+            // The trace of 1,024 nested calls is serialised recursively, which needs a large stack.
             .thread_stack_size(16 << 20)
             .enable_all()
             .build()?;

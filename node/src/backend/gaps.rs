@@ -18,7 +18,8 @@ pub(super) fn is_far_behind(head: u64, sync: &SyncView) -> bool {
     }
 }
 
-/// Looks something up with `read`. If it is not found, `may_deny` decides between `None` and an error.
+/// Looks something up with `read`. If it is not found, returns `None` only if `may_deny` confirms that it cannot be in
+/// a block that this node lacks, and otherwise the error of `may_deny`.
 pub(super) fn find<T>(
     read: impl Fn() -> Result<Option<T>, BackendError>,
     may_deny: impl FnOnce() -> Result<(), BackendError>,

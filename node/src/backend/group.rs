@@ -24,9 +24,10 @@ use tokio::sync::broadcast;
 use super::{calls, gaps, reads, simulation, submit, traces};
 use crate::group::Group;
 
-/// Members that one error names.
+/// The maximum number of other nodes that an error about missing data suggests asking.
 const HOLDERS_MAX: usize = 4;
 
+/// The implementation of the RPC server's `GroupBackend` for one running group.
 #[derive(Debug)]
 pub struct GroupRpc {
     pub(super) group: Arc<Group>,
@@ -35,7 +36,7 @@ pub struct GroupRpc {
 }
 
 impl GroupRpc {
-    /// The backend of a running group. Has to be called within a Tokio runtime.
+    /// Creates the RPC backend of a running group.
     pub fn new(group: Arc<Group>, network: NetworkHandle) -> Self {
         let genesis = group.ledger().genesis();
         let info = GroupInfo {
@@ -52,7 +53,7 @@ impl GroupRpc {
         Self { group, network, info }
     }
 
-    /// Adds to the error about a pruned block the members that still have it.
+    /// Passes a result through, adding to an error about pruned data the names of members that still have it.
     fn with_holders<T>(&self, read: Result<T, BackendError>) -> Result<T, BackendError> {
         read.map_err(|error| self.name_holders(error))
     }
@@ -74,7 +75,8 @@ impl GroupRpc {
         error
     }
 
-    /// Names connected nodes that have this part of block `first` or `last`. Those that have both come first.
+    /// Returns the names of connected nodes that have `part` of block `last`, preferring those that also have block
+    /// `first`. If none has `last`, returns those with `first`.
     fn holder_names(&self, part: Part, first: u64, last: u64) -> Vec<String> {
         let with_first = self.group.holders(part, first);
         let mut found = self.group.holders(part, last);
@@ -86,7 +88,8 @@ impl GroupRpc {
         found.iter().filter_map(name).take(HOLDERS_MAX).collect()
     }
 
-    /// Returns whether the node is joining its group, is far behind it, or has lost blocks.
+    /// Returns whether the ledger may lack recent blocks: the node is joining, is far behind, has lost blocks, or has a
+    /// ledger that its checkpoint has not confirmed.
     fn lacks_new_blocks(&self) -> bool {
         self.group.join_progress().is_some()
             || self.group.lost_height().is_some()
@@ -120,7 +123,8 @@ impl GroupRpc {
             .fold(self.head(), higher)
     }
 
-    /// Fails if an unknown hash may belong to a block of which this node lacks `part`.
+    /// Checks that the node can report an unknown `hash` as nonexistent. Fails if the hash may belong to a block for
+    /// which the node lacks `part`.
     fn may_deny(&self, part: Part, hash: &B256) -> Result<(), BackendError> {
         self.require_caught_up()?;
         match self.oldest().of(part) {
@@ -134,7 +138,8 @@ impl GroupRpc {
         }
     }
 
-    /// Like [`Self::may_deny`], but never fails for a transaction that the pool knows: its sender is waiting for the receipt.
+    /// Checks that the node can report a transaction as not committed, like [`Self::may_deny`]. It always can if its
+    /// pool has or recently dropped the transaction, whose sender is then polling for the receipt.
     fn may_deny_transaction(&self, hash: &B256) -> Result<(), BackendError> {
         let is_known_to_pool = || self.pending_transaction(hash).is_some() || self.dropped(hash).is_some();
         self.may_deny(Part::Receipt, hash)
@@ -143,7 +148,7 @@ impl GroupRpc {
 
     fn ready(&self) -> Result<(), BackendError> {
         match self.group.halted() {
-            // Also for administrators: no member takes this node's gossip.
+            // This also applies to administrators, because no member would accept the transaction from this node.
             None if !self.group.is_member() => Err(BackendError::NotReady(
                 GroupUnavailable::NotMember(self.info.group).to_string(),
             )),

@@ -22,7 +22,7 @@ use crate::supervisor::lifecycle::{GroupLifecycles, RequestedState};
 #[derive(Debug)]
 pub struct NodeFacts {
     pub groups: Arc<Groups>,
-    /// The group served at `/`; without it the lowest.
+    /// The group that is served at the path `/`. `None` selects the lowest running group.
     pub default_group: Option<GroupId>,
     /// The consortium's chain id.
     pub chain_id: u64,
@@ -32,12 +32,13 @@ pub struct NodeFacts {
     pub amop: Arc<Amop>,
     pub bundles: Arc<Bundles>,
     pub disk_key: Arc<DiskKey>,
-    /// Seconds since 1970.
+    /// The time at which the node started, in seconds since 1970.
     pub started_at: u64,
-    /// `None` if group administration is disabled.
+    /// The handler for requests to create, start and stop groups, or `None` if they are disabled.
     pub(crate) lifecycle: Option<GroupLifecycles>,
 }
 
+/// The implementation of the RPC server's `NodeBackend`.
 #[derive(Debug)]
 pub struct NodeRpc {
     facts: NodeFacts,
@@ -50,7 +51,7 @@ impl NodeRpc {
 }
 
 impl NodeRpc {
-    /// Whether the group exists but has failed or is stopped.
+    /// Returns whether a group exists without running: it has failed, is still opening or was stopped.
     fn is_known(&self, id: GroupId) -> bool {
         let groups = &self.facts.groups;
         groups.failure(id).is_some() || groups.inactive().get(&id) == Some(&RequestedState::Stopped)

@@ -88,7 +88,8 @@ pub(super) fn transactions(
     query: &TransactionQuery,
     cancel: &Cancel,
 ) -> Result<TransactionPage, BackendError> {
-    // A list ends with the oldest block. One that begins below it would be empty, as if there were no such transactions.
+    // A listing ends at the oldest available block. One that starts below it would be empty, as if there were no such
+    // transactions.
     let (height, _) = query.before;
     let oldest = ledger.oldest().receipt;
     if (1..oldest).contains(&height) {
@@ -113,7 +114,8 @@ pub(super) fn logs(ledger: &Ledger, query: &LogQuery, cancel: &Cancel) -> Result
     Ok(page)
 }
 
-/// Reads each receipt at most once, so the work of a block bounds its time.
+/// Returns the matching logs of one block from the cursor `from` on, up to a total weight of `results`, and the cursor
+/// at which to continue. Each receipt is read at most once, so the block's own limits bound the time.
 pub(super) fn block_logs(
     ledger: &Ledger,
     from: LogCursor,

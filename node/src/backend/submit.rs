@@ -8,7 +8,7 @@ use althing_types::{B256, Bytes};
 
 use crate::group::Group;
 
-/// Returns the results in input order.
+/// Submits a client's encoded transactions to the pool, and returns the hash or the rejection of each, in order.
 pub(super) fn submit(group: &Group, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
     let answers = group
         .pool()

@@ -1,4 +1,4 @@
-//! Traces of committed blocks and of calls.
+//! Produces EVM traces by re-executing committed blocks, or by executing read-only calls.
 
 use std::sync::Arc;
 
@@ -29,7 +29,8 @@ pub(super) fn block(
         return Ok(Vec::new());
     };
     let state = ledger.state_at(parent).map_err(reads::error)?;
-    // Not today's: the limits decide whether a transaction fails, and how much gas one in FISCO's format has.
+    // Use the configuration of that time. Its limits decide whether a transaction fails, and how much gas a FISCO
+    // transaction gets.
     let config = assembler.active_config().of_state(&state).map_err(reads::state_error)?;
     let section = &stored.block.section;
     let rules = calls::rules(group, section.protocol_version)?;

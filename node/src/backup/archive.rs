@@ -1,11 +1,12 @@
-//! The objects of one ledger's backups in a target (spec/ledger.md).
+//! Reads and writes the objects of one ledger's backups in a *target*, a folder or an S3 bucket (spec/ledger.md 9).
 //!
 //! ```text
 //! NODE/groupN-GENESIS/index/SERIES-NUMBER         a backup; number 0 is the full one, and the others add blocks to it
 //! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART    its snapshot or blocks
 //! ```
 //!
-//! Each object is compressed, then sealed with its name, so that none can stand in for another.
+//! Each object is compressed and then encrypted. Its name is authenticated too, so that one object cannot be
+//! substituted for another.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -31,21 +32,22 @@ use zeroize::Zeroizing;
 use super::target::{self, OBJECT_BYTES_MAX};
 use crate::os::one_line::one_line;
 
-/// The key is only hashed, so a word that a person remembers could be guessed.
+/// The minimum length of the backup encryption secret. The key is derived by plain hashing, so a memorable password
+/// could be guessed.
 const KEY_BYTES_MIN: usize = 32;
-/// A server chooses the text of its errors.
+/// The length to which error messages from the backup server are truncated, since they are untrusted.
 const ERROR_CHARS_MAX: usize = 500;
-/// A year of backups every minute, with room.
+/// The maximum number of backups that are listed from the target. It is well above a year of one backup per minute.
 const LISTED_MAX: usize = 2_000_000;
 
-/// One ledger of one node, and where its backups are.
+/// Identifies one node's backups of one ledger, with the settings needed to access them.
 #[derive(Clone, Debug)]
 pub(crate) struct Location {
     pub(crate) config: BackupConfig,
-    /// The node's folder.
+    /// The node's folder, against which relative paths are resolved.
     pub(crate) base: PathBuf,
     pub(crate) suite: Arc<dyn Suite>,
-    /// The ID of the node that writes them, or its first digits.
+    /// The ID of the node that wrote the backups, or its first 16 hex digits.
     pub(crate) node: String,
     pub(crate) group: GroupId,
     pub(crate) genesis: B256,
@@ -64,7 +66,8 @@ impl Location {
     }
 }
 
-/// A full backup begins a series, and its increments count up from it.
+/// Identifies one backup. A full backup has number 0 and starts a new series; its incremental backups are numbered from
+/// 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Name {
     pub(crate) series: u64,
@@ -81,67 +84,72 @@ impl Name {
     }
 }
 
-/// One whole backup. Times are in milliseconds since 1970.
+/// The metadata object that describes one completed backup. Times are in milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Index {
-    /// That of the ledger at the time: backups have no number of their own.
+    /// The ledger's storage format at the time of the backup. Backups have no separate format version.
     pub(crate) format: u32,
     pub(crate) name: Name,
-    /// Random, and sealed with each part: a failed attempt leaves parts of the same names.
+    /// A random id that is authenticated with each part. It distinguishes the parts from those that a failed attempt
+    /// left under the same names.
     pub(crate) attempt: B256,
-    /// Of an increment: the `attempt` of its full backup.
+    /// For an incremental backup, the `attempt` id of its full backup. `None` for a full backup.
     pub(crate) base: Option<B256>,
     pub(crate) parts: u64,
     pub(crate) bytes: u64,
     pub(crate) taken_ms: u64,
-    /// Its last block.
+    /// The height of the last block in this backup.
     pub(crate) height: u64,
     pub(crate) hash: B256,
     pub(crate) block_ms: u64,
-    /// The digests of the recoveries up to that block.
+    /// The digests of the chain's recovery documents up to the backup's last block.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recoveries: Vec<B256>,
-    /// The height and the time of the series' full backup.
+    /// The height of the last block in this series' full backup.
     pub(crate) full_height: u64,
     pub(crate) full_ms: u64,
-    /// The first block of that backup, if it lacks older ones.
+    /// The first block in this series' full backup, or `None` if it has all blocks from the start.
     pub(crate) first: Option<u64>,
-    /// Of a full backup: its snapshot, unless the chain had none.
+    /// The state snapshot of a full backup. `None` for an incremental backup, or if the chain had no snapshot yet.
     pub(crate) snapshot: Option<SavedSnapshot>,
-    /// The height of the first block in each of the last parts, which are lists of blocks with their certificates and receipts.
+    /// The height of the first block in each part that holds blocks, with their certificates and receipts. These are
+    /// the last parts of the backup.
     pub(crate) block_parts: Vec<u64>,
 }
 
-/// The parts of a full backup that hold its snapshot. Each is a list of byte strings.
+/// The ranges of part numbers in which a full backup stores its state snapshot. Each part is an RLP list of byte
+/// strings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedSnapshot {
     pub(crate) height: u64,
-    /// The encoded changes of sealers.
+    /// The parts that hold the history of changes to the sealer set.
     pub(crate) changes: Range<u64>,
     pub(crate) chunks: Range<u64>,
-    /// Contract code and the rows of tables, each after its hash.
+    /// The parts that hold contract code and table rows, each prefixed with its hash.
     pub(crate) values: Range<u64>,
 }
 
-/// The numbers in each series, ascending.
+/// The backups found in a target: for each series, the numbers of its backups in ascending order.
 pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
 
-/// Its calls block, and must come from a thread outside any runtime.
+/// Access to one ledger's encrypted backups in a folder or S3 bucket. Its methods block, and must not be called from an
+/// async runtime.
 pub(crate) struct Archive {
     store: Box<dyn ObjectStore>,
     cipher: Cipher,
-    /// The ledger's place in the target.
+    /// The path of this ledger's backups within the target.
     folder: String,
-    /// For messages.
+    /// The target's folder or `s3://` URL, for messages.
     target: String,
     pub(crate) stop: CancellationToken,
-    /// None only while it is dropped.
+    /// The runtime that drives the object store's requests. It is `None` only during `drop`.
     runtime: Option<Runtime>,
 }
 
 impl Drop for Archive {
-    /// A call that hangs on a network's disk must not keep the node from stopping.
+    /// Shuts the runtime down without waiting, so that a request that hangs on a network file system cannot keep the
+    /// node from stopping.
     fn drop(&mut self) {
         self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
     }
@@ -194,7 +202,7 @@ impl Archive {
             },
             stop.clone(),
         )?;
-        // The other node need not have had this group, but a mistyped ID must not pass for that.
+        // The other node may never have had this group. But if it has no backups at all, its ID is probably mistyped.
         let folder = Path::from(other.folder.split('/').next().unwrap_or_default());
         let found = other.wait(other.store.list(Some(&folder)).try_next())?;
         ensure!(
@@ -209,7 +217,7 @@ impl Archive {
         Path::from(format!("{}/{object}", self.folder))
     }
 
-    /// An object as a person finds it.
+    /// Returns the full path or URL of an object, for messages.
     pub(crate) fn shown(&self, object: &str) -> String {
         format!("{}/{}/{object}", self.target, self.folder)
     }
@@ -248,7 +256,7 @@ impl Archive {
         Ok(listing)
     }
 
-    /// Returns the stored bytes.
+    /// Compresses, encrypts and uploads one object. Returns its stored size in bytes.
     fn put(&self, object: &str, attempt: B256, plain: &[u8]) -> anyhow::Result<u64> {
         let packed = lz4_flex::block::compress_prepend_size(plain);
         let sealed = self.cipher.seal(&context(object, attempt), &packed);
@@ -285,12 +293,12 @@ impl Archive {
         Ok(())
     }
 
-    /// Deletes the parts of a backup that gets no index.
+    /// Deletes the parts that a failed backup has already written.
     pub(crate) fn abandon(&self, index: &Index) -> anyhow::Result<()> {
         self.delete_each((0..index.parts).map(|part| index.name.part(part)))
     }
 
-    /// With this, the backup exists.
+    /// Completes a backup by writing its index object, which makes it visible to restores.
     pub(crate) fn finish(&self, index: &Index) -> anyhow::Result<()> {
         self.put(&index.name.index(), B256::ZERO, &serde_json::to_vec(index)?)
             .map(drop)
@@ -312,7 +320,7 @@ impl Archive {
         self.get(&index.name.part(part), index.attempt)
     }
 
-    /// Deletes all series but these, with the parts that an earlier deletion has left.
+    /// Deletes all backup series except those in `kept`, and any parts left by an interrupted earlier deletion.
     pub(crate) fn retain(&self, listing: &Listing, kept: &[u64]) -> anyhow::Result<()> {
         for (&series, numbers) in listing.iter().filter(|(series, _)| !kept.contains(series)) {
             self.delete_each(numbers.iter().map(|&number| Name { series, number }.index()))?;
@@ -343,7 +351,8 @@ impl Archive {
     }
 }
 
-/// The target has answered, and the object is of no use.
+/// The error for a backup object that is missing, damaged or encrypted with another key, as opposed to a failure to
+/// reach the target.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Unusable(String);
@@ -352,7 +361,7 @@ fn context(object: &str, attempt: B256) -> Vec<u8> {
     [attempt.as_slice(), object.as_bytes()].concat()
 }
 
-/// The words of an error that name its cause, without a request's address and the rest of S3's XML.
+/// Extracts the cause from an object store's error message, dropping the request URL and the surrounding S3 XML.
 fn cause(text: &str) -> String {
     let element = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
     if let Some(code) = element("Code") {

@@ -1,4 +1,5 @@
-//! The list of the transactions that restores have left out: a height and a hash in each line.
+//! Records the transactions that a restore has discarded, in a text file with one block height and transaction hash per
+//! line.
 
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -8,23 +9,24 @@ use std::path::{Path, PathBuf};
 use alloy_primitives::keccak256;
 use althing_types::{B256, Block};
 
-/// In the group's data folder.
+/// The name of the file, in a group's data folder, that lists the transactions discarded by restores.
 pub(crate) const LOST_FILE: &str = "lost-transactions.txt";
 
-/// The transactions of known blocks that the restored ledger lacks.
+/// Collects the transactions of known blocks that a restored ledger lacks.
 #[derive(Default)]
 pub(crate) struct Lost {
-    /// The new list and its path. None if they are only counted.
+    /// The temporary file to which the list is written, and its path. `None` if transactions are only counted.
     draft: Option<(BufWriter<File>, PathBuf)>,
-    /// Several backups and the replaced ledger may have a block, or different ones of a height.
+    /// Digests of the blocks listed so far, to avoid duplicates. Several backups and the replaced ledger may hold the
+    /// same block, or different blocks at one height.
     noted: HashSet<B256>,
     pub(crate) count: u64,
-    /// Some later backup could not be read.
+    /// Whether the list may be incomplete, because a later backup could not be read.
     pub(crate) is_partial: bool,
 }
 
 impl Lost {
-    /// Goes on from the earlier list, whose blocks may be nowhere else by now.
+    /// Starts a new list as a copy of the existing `file`, whose entries may no longer be recorded anywhere else.
     pub(crate) fn begin(file: &Path) -> io::Result<Self> {
         let path = file.with_extension("new");
         let mut draft = File::create(&path)?;
@@ -60,7 +62,7 @@ impl Lost {
         fs::rename(&path, path.with_file_name(LOST_FILE))
     }
 
-    /// Deletes a list that was not finished.
+    /// Deletes the temporary file, if `finish` has not moved it into place.
     pub(crate) fn discard(&self) {
         if let Some((_, path)) = &self.draft {
             let _ = fs::remove_file(path);

@@ -10,6 +10,7 @@ use crate::group::Group;
 
 type Gauges = Family<Vec<(&'static str, String)>, Gauge>;
 
+/// The per-group gauges for the age, the interval and the failure of backups.
 #[derive(Debug, Default)]
 pub(crate) struct BackupMetrics {
     age: Gauges,

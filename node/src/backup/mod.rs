@@ -1,12 +1,16 @@
-//! Backups of ledgers, and their return (docs/operations/ledger-backups.md, ADR 0095).
+//! Backs up ledgers to a *target* (a folder or an S3 bucket), and restores them (docs/operations/ledger-backups.md, ADR
+//! 0095).
+//!
+//! A *series* is a full backup followed by incremental backups that add newer blocks. Each backup consists of *parts*
+//! with the data, and an *index* that describes them.
 //!
 //! ```text
 //! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or S3
 //!                        └─▶ series (a source for the joiner) ─▶ restore ─▶ block.restoring ─▶ block
 //! ```
 //!
-//! Invariants: a backup exists once its index does, which is written last. A ledger takes its place only whole, and never beside an old
-//! vote log.
+//! Invariants: a backup exists only once its index does, which is written last. A restored ledger is put in place only
+//! when it is complete, and never beside an outdated vote log.
 
 pub(crate) mod archive;
 mod lost;
@@ -28,7 +32,7 @@ pub(crate) use metrics::BackupMetrics;
 pub(crate) use restore::restore_missing;
 pub(crate) use schedule::Schedule;
 
-/// The lock of whoever backs up or restores in a group's data folder. None if it is taken.
+/// Tries to take the file lock that a backup or restore holds in `folder`. Returns `None` if it is already held.
 pub(crate) fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
     let path = folder.join("backup.lock");
     let file = std::fs::create_dir_all(folder).and_then(|()| File::create(&path));
@@ -40,17 +44,18 @@ pub(crate) fn lock(folder: &Path) -> anyhow::Result<Option<File>> {
     }
 }
 
-/// The first block of a ledger that is pruned or began with a snapshot.
+/// Returns the oldest block of a ledger that was pruned or started from a snapshot, or `None` if it has all blocks.
 pub(crate) fn first_block(ledger: &Ledger) -> Option<u64> {
     Some(ledger.oldest().receipt).filter(|first| *first > 1)
 }
 
-/// Such a block, as a clause to append.
+/// Returns the text ", and only from block N on" for a message about an incomplete ledger, or an empty string for
+/// `None`.
 pub(crate) fn from_block(first: Option<u64>) -> String {
     first.map_or_else(String::new, |first| format!(", and only from block {first} on"))
 }
 
-/// A time as RFC 3339, in whole seconds.
+/// Formats a time in milliseconds since 1970 as RFC 3339, in whole seconds.
 pub(crate) fn date(unix_ms: u64) -> String {
     let time = jiff::Timestamp::from_second(i64::try_from(unix_ms / 1_000).unwrap_or_default());
     time.unwrap_or_default().to_string()

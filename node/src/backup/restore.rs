@@ -1,4 +1,5 @@
-//! Builds a ledger from its backups in a folder of its own, and puts it in the place of a group's ledger.
+//! Restores a ledger: builds and verifies it from a backup in a separate folder, and then replaces the group's ledger
+//! with it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,11 +28,13 @@ use crate::os::one_line::one_line;
 use crate::os::pause::pause;
 use crate::supervisor::startup_tasks::Preparation;
 
-/// The pauses between the attempts of a starting node. Each may fetch the whole backup.
+/// The initial delay before a starting node retries a failed restore. It doubles up to `RETRY_MAX`, because each
+/// attempt may download the whole backup.
 const RETRY_FIRST: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(120);
 
-/// Tries until the ledger is restored or the target has shown that it has none. False if the group was stopped.
+/// Restores the ledger of a group that starts without one. Retries until it succeeds or finds that there is no backup.
+/// Returns false if the group was stopped first.
 pub(crate) fn restore_missing(
     preparation: &Preparation,
     location: &Location,
@@ -85,14 +88,15 @@ pub(crate) fn restore_missing(
     }
 }
 
+/// The result of a completed restore.
 pub(crate) struct Restored {
     pub(crate) head: Arc<Head>,
-    /// None if it has all blocks.
+    /// The oldest block of the restored ledger, or `None` if it has all blocks.
     pub(crate) first: Option<u64>,
     pub(crate) lost: Lost,
     pub(crate) lost_file: PathBuf,
     pub(crate) keeps_votes: bool,
-    /// Where the former files are.
+    /// The folder to which the replaced files were moved, if there were any.
     pub(crate) replaced: Option<PathBuf>,
 }
 
@@ -129,26 +133,30 @@ impl Restored {
     }
 }
 
+/// The inputs for restoring one group's ledger from its backups.
 pub(crate) struct Restore<'a> {
     pub(crate) archive: &'a Archive,
     pub(crate) spec: &'a GroupSpec,
     pub(crate) env: &'a Environment,
-    /// The last block; without it the newest, unless the installed recovery ends the chain earlier.
+    /// The last block to restore. `None` selects the newest one, unless an installed recovery document ends the chain
+    /// earlier.
     pub(crate) height: Option<u64>,
-    /// The height of the last backup that this node's disk remembers. The backups must reach it.
+    /// The height of the last backup according to this node's disk. If the target ends below it, newer backups were
+    /// deleted or withheld, and the restore fails.
     pub(crate) last_written: Option<u64>,
     pub(crate) progress: &'a dyn Fn(Progress),
     pub(crate) stopped: &'a AtomicBool,
 }
 
 impl Restore<'_> {
-    /// Replaces the group's ledger. Returns `None`, and changes nothing, if the target has no backup of it.
+    /// Restores the ledger and replaces the group's current one with it. Returns `None`, without changing anything, if
+    /// there is no backup. Fails if the group is running.
     pub(crate) fn install(&self) -> anyhow::Result<Option<Restored>> {
         const RUNS: &str = "the group runs; stop the node first, with `althing down` or spec.suspend";
-        // The sentences name files in it, and their reader is in another folder.
+        // The path is made absolute because it appears in messages, whose reader has another working directory.
         let folder = &std::path::absolute(&self.spec.folder)?;
         let _lock = lock(folder)?.context(RUNS)?;
-        // It stays open, so that a node that starts meanwhile finds it locked.
+        // The old ledger is kept open, so that a node which starts in the meantime finds it locked.
         let open_former = || Ledger::open_folder(&folder.join(LEDGER), &self.env.engines);
         let former = match (!lacks_ledger(&OsFileSystem, folder)).then(open_former) {
             Some(Err(OpenError::Storage {
@@ -165,7 +173,7 @@ impl Restore<'_> {
         };
         let head = ledger.head();
         let first = first_block(&ledger);
-        // Its damage may be the reason for the restore.
+        // Errors are ignored, because damage to the old ledger may be the reason for the restore.
         let open =
             |storage| Ledger::open_reader(storage, &self.spec.genesis, self.spec.own, Arc::clone(&self.env.suite)).ok();
         let former = former.and_then(open);
@@ -198,7 +206,8 @@ impl Restore<'_> {
         }))
     }
 
-    /// Notes the blocks above `height` in the restored series, in all later ones, and in the former ledger.
+    /// Records in `lost` the transactions above `height` from the `restored` series, all later series and the `former`
+    /// ledger.
     fn note_lost(&self, restored: u64, height: u64, former: Option<Ledger>, lost: &mut Lost) -> anyhow::Result<()> {
         for (&series, numbers) in self.archive.list()?.range(restored..) {
             let noted = Series::open(self.archive, series, numbers).and_then(|series| {
@@ -218,7 +227,8 @@ impl Restore<'_> {
         Ok(())
     }
 
-    /// Builds a ledger below `folder`, and returns it with the number of its series. Returns `None` if the target has no backup.
+    /// Builds and verifies a ledger from the backups in a subfolder of `folder`, without installing it. Returns it with
+    /// the number of the series used, or `None` if there is no backup.
     pub(crate) fn build(&self, folder: &Path, scope: Scope) -> anyhow::Result<Option<(Ledger, u64)>> {
         let Some((series, last)) = self.choose_series(scope)? else {
             return Ok(None);
@@ -228,7 +238,7 @@ impl Restore<'_> {
         Ok(Some((ledger, series.full.name.series)))
     }
 
-    /// Returns the series to restore from, and the height to restore.
+    /// Returns the backup series to restore from and the last height to restore, or `None` if there is no backup.
     fn choose_series(&self, scope: Scope) -> anyhow::Result<Option<(Series<'_>, u64)>> {
         let mut all = self.archive.list()?.into_iter().rev().map(|(number, numbers)| {
             let series = Series::open(self.archive, number, &numbers)?;
@@ -254,7 +264,8 @@ impl Restore<'_> {
         Ok(Some((older.map_or(newest, |(series, _)| series), last)))
     }
 
-    /// Requires that no wanted block is missing from the end of the newest series.
+    /// Checks that the newest backup series reaches the height `last`, and that no backup needed at its end is damaged
+    /// or missing.
     fn require_height(&self, series: &mut Series<'_>, last: u64) -> anyhow::Result<()> {
         let end = *series.heights().end();
         if last < end || self.height == Some(end) {

@@ -1,4 +1,5 @@
-//! The thread that backs one running group up: at its start, at intervals, when the sealers change, and when a file asks for it.
+//! The thread that backs up one running group: at start-up, at regular intervals, when the sealers change, and on
+//! request. Another process requests a backup by creating a file in the group's data folder.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,23 +24,26 @@ use crate::os::durable;
 use crate::os::one_line::one_line;
 use crate::os::pause::{GLANCE, pause};
 
-/// In the group's data folder: the last status, for the next start and for [`request`].
+/// The name of the file, in a group's data folder, with the status of the last backup. It is read after a restart, and
+/// by [`request`].
 pub(crate) const STATUS_FILE: &str = "backup.json";
-/// The hash of the block that a person has chosen for the last restore.
+/// The name of the file with the hash of the block to which an administrator last restored the ledger with `--height`.
 pub(crate) const CHOSEN_FILE: &str = "backup.chosen";
-/// A request, and the name that it has while it is carried out.
+/// The name of the file that requests an immediate backup. It is renamed to `BEGUN_FILE` while that backup runs.
 const ASKED_FILE: &str = "backup.asked";
 const BEGUN_FILE: &str = "backup.begun";
 const FULL: &[u8] = b"full";
-/// The first pause after a failure. It doubles up to the interval, because a full backup may fail at its end each time.
+/// The initial delay before a failed backup is retried. It doubles up to the backup interval, because a full backup may
+/// keep failing just before its end.
 const RETRY: Duration = Duration::from_secs(15);
 
-/// The content of [`STATUS_FILE`].
+/// The backup status that is persisted in [`STATUS_FILE`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
-    /// The endpoint and the target that the status is about.
+    /// The S3 endpoint and the backup target to which `status` applies.
     place: [String; 2],
-    /// The age counts from here, in seconds since 1970. Neither a restart nor another target lowers it.
+    /// The time of the last successful backup, or else of the first attempt, in seconds since 1970. It survives
+    /// restarts and changes of target, so that they do not reset the reported age.
     since: u64,
     status: BackupStatus,
 }
@@ -53,6 +57,7 @@ impl Record {
     }
 }
 
+/// A handle to the thread that backs up one group.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     record: Arc<Mutex<Record>>,
@@ -62,7 +67,8 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// Starts the thread. `folder` holds the group's data. No backup is written while `may_be_forged` returns true.
+    /// Starts the backup thread of the group whose data is in `folder`. No backup is written while `may_be_forged`
+    /// returns true, that is, while the trusted checkpoint has not confirmed the ledger.
     pub(crate) fn start(
         location: Location,
         ledger: Ledger,
@@ -91,12 +97,12 @@ impl Schedule {
         self.record.lock().status.clone()
     }
 
-    /// Seconds since the last good backup; without one, since the first attempt.
+    /// Returns the seconds since the last successful backup, or since the first attempt if none has succeeded.
     pub(crate) fn age_seconds(&self) -> u64 {
         unix_seconds().saturating_sub(self.record.lock().since)
     }
 
-    /// Gives up a backup that is under way.
+    /// Cancels any backup in progress, and waits for the thread to end.
     pub(crate) fn stop(&self) {
         self.stop.cancel();
         if let Some(thread) = self.thread.lock().take() {
@@ -124,12 +130,12 @@ impl Worker {
         let mut retry = RETRY;
         let mut sealers = None;
         let begun = self.folder.join(BEGUN_FILE);
-        // A restore that was killed has left it. None runs, because the group has the ledger open.
+        // Remove what a killed restore has left. No restore can be running, because the group has the ledger open.
         let _ = fs::remove_dir_all(self.folder.join(RESTORING));
         while pause(GLANCE, || self.stop.is_cancelled()) {
             held = held.or_else(|| lock(&self.folder).ok().flatten());
             let _ = fs::rename(self.folder.join(ASKED_FILE), &begun);
-            // Also a request that a killed process has left.
+            // This also picks up a request that a killed process left unfinished.
             let asked = fs::read(&begun).ok();
             let began = Instant::now();
             // A backup from before a change of sealers cannot be verified against the new checkpoint.
@@ -138,7 +144,7 @@ impl Worker {
             if asked.is_none() && began < due && !has_new_sealers {
                 continue;
             }
-            // A panic in a library must not end the backups without a word.
+            // A panic in a library must not silently end all backups.
             let take = std::panic::AssertUnwindSafe(|| self.take(asked.as_deref() == Some(FULL)));
             let outcome = std::panic::catch_unwind(take);
             let outcome =
@@ -192,7 +198,7 @@ impl Worker {
         status.error = outcome.err();
         record.since = status.last_good.map_or(record.since, |it| it.taken_at);
         let file = self.folder.join(STATUS_FILE);
-        // A full disk is reported by the group. An older status must not pass for this one.
+        // The group itself reports a full disk. Remove the old status, so that it is not mistaken for this backup's.
         if durable::replace(&file, &serde_json::to_vec(&record).unwrap_or_default()).is_err() {
             let _ = fs::remove_file(file);
         }
@@ -210,22 +216,24 @@ fn read_record(folder: &Path) -> Option<Record> {
     serde_json::from_slice(&fs::read(folder.join(STATUS_FILE)).ok()?).ok()
 }
 
-/// From another process: asks for a backup that begins now, and waits for its end.
+/// Asks the running node, from another process, for an immediate backup of the group in `folder`, and waits for the
+/// result. Fails if the group is not running or the backup fails.
 pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup> {
     const DOES_NOT_RUN: &str = "the group does not run on this node; `status` says why";
     let asked = folder.join(ASKED_FILE);
     let begun = folder.join(BEGUN_FILE);
-    // One request at a time: a second would replace the first, and take its glance at the lock for the node's.
+    // Requests are serialised. A second one would overwrite the first, and could mistake the first's brief test of the
+    // lock for a running node.
     let turn = fs::File::open(folder).and_then(|it| it.lock().map(|()| it));
     let _turn = turn.with_context(|| format!("{DOES_NOT_RUN} ({})", folder.display()))?;
     let is_running = || lock(folder).map(|free| free.is_none());
-    // The thread of a group that has just started takes its lock after one pause.
+    // The backup thread of a group that has just started takes its lock only after one polling interval.
     if !is_running()? {
         std::thread::sleep(5 * GLANCE);
     }
     ensure!(is_running()?, DOES_NOT_RUN);
     durable::replace(&asked, if is_full { FULL } else { b"" })?;
-    // In the order in which the request moves.
+    // The files are checked in the order of the rename, so that the request cannot be missed in between.
     while asked.exists() || begun.exists() {
         ensure!(is_running()?, "the group was stopped before the backup was whole");
         std::thread::sleep(GLANCE);

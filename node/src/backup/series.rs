@@ -1,4 +1,5 @@
-//! A full backup with its increments, as a source for the joiner.
+//! Reads a backup series (a full backup and its incremental backups) as a `Source` of blocks and state, from which a
+//! ledger can be rebuilt.
 
 use std::cell::RefCell;
 use std::ops::{Range, RangeInclusive};
@@ -11,21 +12,24 @@ use anyhow::anyhow;
 
 use super::archive::{Archive, Index, Name, SavedSnapshot, Unusable};
 
-/// An honest part has 4 MiB, and no shorter elements than a hash.
+/// The maximum number of elements in one part of a backup. A genuine part has about 4 MiB, and its elements are at
+/// least as long as a hash.
 const ELEMENTS_MAX: usize = 1 << 18;
 
+/// A full backup and its incremental backups, opened for reading.
 pub(crate) struct Series<'a> {
     archive: &'a Archive,
     pub(crate) full: Index,
     increments: Vec<Index>,
-    /// Why the next increment cannot be read. The series ends before it.
+    /// The error of the first unreadable incremental backup, if any. The usable series ends before that backup.
     pub(crate) damage: Option<anyhow::Error>,
-    /// The blocks of the part that was read last, and the height of the first.
+    /// A cache of the last part that was read: the height of its first block, and its blocks.
     cached: RefCell<(u64, Vec<WholeBlock>)>,
 }
 
 impl<'a> Series<'a> {
-    /// Reads the indexes of a series. `numbers` are those that the target lists.
+    /// Reads the indexes of a backup series, stopping at the first unusable incremental backup. `numbers` lists the
+    /// series' backups in the target.
     pub(crate) fn open(archive: &'a Archive, series: u64, numbers: &[u64]) -> anyhow::Result<Self> {
         let name = |number| Name { series, number };
         let full = archive
@@ -62,7 +66,7 @@ impl<'a> Series<'a> {
         list(&bytes, ELEMENTS_MAX).map_err(JoinError::refused)
     }
 
-    /// Visits the elements of some parts of the snapshot.
+    /// Calls `visit` for each element in the range of snapshot parts that `parts` selects.
     fn visit(
         &self,
         parts: fn(SavedSnapshot) -> Range<u64>,
@@ -73,7 +77,10 @@ impl<'a> Series<'a> {
     }
 }
 
-/// No restore falls back by itself: a person decides that the later blocks are given up. `before` is the height before an increment.
+/// Adds advice to the error for an unusable backup object. A restore never falls back to an older backup by itself,
+/// because a person must decide to give up the later blocks.
+///
+/// `before` is the last height before the damaged incremental backup, or `None` for a full backup.
 fn with_remedy(archive: &Archive, error: anyhow::Error, name: Name, before: Option<u64>) -> anyhow::Error {
     if !error.is::<Unusable>() {
         return error;

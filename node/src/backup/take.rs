@@ -1,4 +1,5 @@
-//! One backup of a running ledger.
+//! Takes one backup of a running ledger. It compares the ledger with the newest backup, writes an incremental or a full
+//! backup as needed, and deletes old series.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -19,30 +20,31 @@ use crate::os::cpu::thread_time;
 use crate::os::pause::pause;
 
 const PART_BYTES: usize = 4 << 20;
-/// While blocks come, a backup rests so many times as long as it works: it takes a fifth of one core.
+/// The ratio of sleep to processor time for a backup while new blocks are being committed. It limits the backup to a
+/// fifth of one core.
 const REST: f64 = 4.0;
 
-/// The ledger, compared with the newest backup.
+/// The facts about the live ledger that are compared with the newest backup, to choose the next kind of backup.
 #[derive(Clone, Copy, Debug)]
 struct Present {
     height: u64,
     block_ms: u64,
-    /// Its block at the height of that backup, if it has one.
+    /// The hash of the ledger's block at the height of the newest backup, if the ledger has that block.
     hash_there: Option<B256>,
     oldest_body: u64,
-    /// Whether it records a recovery that the backup lacks.
+    /// Whether the ledger contains a recovery (a restart after a loss of quorum) that the newest backup lacks.
     is_recovered: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Next {
-    /// The target has the head.
+    /// No backup is needed, because the newest one already has the ledger's head.
     Nothing,
     Increment,
     Full,
-    /// The target has later blocks. A full backup would become the newest, and push the better ones out.
+    /// The ledger is behind the newest backup. No backup is taken, because it would displace more complete ones.
     Behind,
-    /// The ledger has another block there, and no committee has decided that.
+    /// The ledger has a different block, with this hash, at the newest backup's height, and no recovery explains that.
     Diverged(B256),
 }
 
@@ -52,7 +54,7 @@ fn next(newest: &Index, present: Present) -> Next {
         return match present.hash_there {
             _ if is_later && present.is_recovered => Next::Full,
             Some(other) => Next::Diverged(other),
-            // It has joined from a snapshot above that block.
+            // The node has joined from a snapshot above the backup's last block.
             None if is_later && present.height > newest.height => Next::Full,
             None => Next::Behind,
         };
@@ -95,14 +97,15 @@ impl MissingBlock {
     }
 }
 
+/// The inputs for taking one backup of a ledger.
 pub(super) struct Backup<'a> {
     pub(super) archive: &'a Archive,
     pub(super) ledger: &'a Ledger,
     pub(super) config: &'a BackupConfig,
     pub(super) now_ms: u64,
-    /// A person has asked for a full backup, perhaps because the last one is damaged.
+    /// Whether an administrator has requested a full backup, perhaps because the last one is damaged.
     pub(super) is_full: bool,
-    /// The block to which a person has returned the ledger.
+    /// The hash of the block to which an administrator deliberately restored the ledger, if any.
     pub(super) chosen: Option<B256>,
 }
 
@@ -141,7 +144,8 @@ impl Backup<'_> {
                 target: archive.shown("")
             }),
             Some((next, newest)) if next != Next::Full && !self.is_full && self.is_whole(&newest, numbers)? => {
-                // Also before a full backup, which may take hours or find no room.
+                // New blocks are saved incrementally even if a full backup is due, since that may take hours or run out
+                // of space.
                 if next == Next::Increment {
                     self.increment(&newest, &head)?;
                 }
@@ -163,14 +167,15 @@ impl Backup<'_> {
             height = self.full(series + 1)?;
             listing.insert(series + 1, vec![0]);
         }
-        // Each time, because a kill may have ended the last deletion.
+        // This runs after every backup, because the last deletion may have been interrupted.
         let deleted = self.kept(&listing).and_then(|kept| archive.retain(&listing, &kept));
         deleted.context("the backup is written, but older ones cannot be deleted")?;
         let taken_at = self.now_ms / 1_000;
         Ok(GoodBackup { taken_at, height })
     }
 
-    /// Whether a series has no gap, and its newest backup belongs to its full one: a listing that once hid it lets its number be used again.
+    /// Returns whether a series has no gaps and its newest backup belongs to its full backup. They can mismatch if an
+    /// incomplete listing once caused the series number to be reused.
     fn is_whole(&self, newest: &Index, numbers: &[u64]) -> anyhow::Result<bool> {
         let full = self.opened(Name {
             number: 0,
@@ -187,7 +192,8 @@ impl Backup<'_> {
         }
     }
 
-    /// The newest series that open, and those with blocks that a recovery has given up: no ledger has these any more.
+    /// Returns the backup series to keep: the newest `keep` readable ones, and any with blocks that the chain has
+    /// abandoned, since no ledger has those any more.
     fn kept(&self, listing: &Listing) -> anyhow::Result<Vec<u64>> {
         let head = self.ledger.head();
         let mut wanted = self.config.keep;
@@ -203,7 +209,7 @@ impl Backup<'_> {
                     last.height > head.height || self.hash_at(last.height, &head)?.is_some_and(|it| it != last.hash)
                 }
                 Ok(None) => false,
-                // It has another format, or the target has not answered.
+                // The index has another format, or the target did not respond, so keep the series.
                 Err(_) => true,
             };
             kept.extend(is_kept.then_some(series));
@@ -238,7 +244,7 @@ impl Backup<'_> {
     fn full(&self, series: u64) -> anyhow::Result<u64> {
         // The remains of a killed attempt may be what fills the target.
         self.archive.delete_parts(series)?;
-        // Pruning must spare all that the ledger has now.
+        // Keep pruning from deleting any block during the backup.
         let _hold = self.ledger.hold(0);
         let head = self.ledger.head();
         let base = self.ledger.genesis().snapshots().newest(head.height);
@@ -265,7 +271,7 @@ impl Backup<'_> {
         self.write(newest.height + 1, None, index)
     }
 
-    /// The index of a full backup that has no parts yet.
+    /// Creates the index for a full backup up to `head`, with no parts yet.
     fn index(&self, name: Name, head: &Head) -> anyhow::Result<Index> {
         let mut attempt = B256::ZERO;
         getrandom::fill(attempt.as_mut_slice())?;
@@ -289,7 +295,8 @@ impl Backup<'_> {
         })
     }
 
-    /// Writes a backup with the blocks from `first` on, and with the snapshot at `base` if that is given.
+    /// Writes a backup with the blocks from `first` on, and with the snapshot at height `base` if given. Returns the
+    /// height of its last block.
     fn write(&self, first: u64, base: Option<u64>, mut index: Index) -> anyhow::Result<u64> {
         let source = StoredLedger {
             ledger: self.ledger.clone(),
@@ -306,7 +313,8 @@ impl Backup<'_> {
         let written = base
             .map_or(Ok(()), |base| parts.add_snapshot(base))
             .and_then(|()| parts.add_blocks(first));
-        // Other ledgers may need the room. Once the index is sent the parts must stay: it may arrive without an answer.
+        // Delete the parts of a failed backup, since other ledgers may need the space. After the index has been sent
+        // they must stay, because it may have arrived despite an error.
         written.inspect_err(|_| drop(self.archive.abandon(&index)))?;
         self.archive.finish(&index)?;
         let height = index.height;
@@ -317,16 +325,16 @@ impl Backup<'_> {
     }
 }
 
-/// Writes the parts of one backup.
+/// Splits the data of one backup into parts of about 4 MiB, and uploads them.
 struct Parts<'a> {
     archive: &'a Archive,
     source: &'a StoredLedger,
     index: &'a mut Index,
     /// The encoded elements of the next part.
     elements: Vec<u8>,
-    /// The processor time since the last part.
+    /// Measures the processor time used since the last part was written, for throttling.
     cpu: CpuTimer,
-    /// The ledger's height at the last part.
+    /// The ledger's height when the last part was written. The backup is throttled only if it has grown since.
     seen_height: u64,
 }
 
@@ -372,7 +380,7 @@ impl Parts<'_> {
         self.flush()
     }
 
-    /// Returns the numbers of the parts that `fill` adds.
+    /// Runs `fill`, writes out the last partial part, and returns the range of part numbers that were added.
     fn section(&mut self, fill: impl FnOnce(&mut Self) -> Result<(), JoinError>) -> Result<Range<u64>, JoinError> {
         let first = self.index.parts;
         fill(self)?;

@@ -1,4 +1,4 @@
-//! Connects to the place of the backups.
+//! Connects to the backup target, a local folder or an S3 bucket, as an `ObjectStore`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -19,9 +19,9 @@ use zeroize::Zeroizing;
 
 use crate::tls::client::trusting;
 
-/// A part ends with the row or block that fills it, and those have at most 64 MiB.
+/// The maximum size of a backup object. A part can exceed its usual size by one row or block, which has at most 64 MiB.
 pub(super) const OBJECT_BYTES_MAX: usize = 128 << 20;
-/// A usual part at 256 kbit/s.
+/// The timeout for one S3 request. It suffices for a typical 4 MiB part at 256 kbit/s.
 const REQUEST_TIME: Duration = Duration::from_secs(150);
 const LIMITS: Limits = Limits {
     timeout: REQUEST_TIME,
@@ -29,7 +29,8 @@ const LIMITS: Limits = Limits {
     response_bytes_max: OBJECT_BYTES_MAX,
 };
 
-/// A file of the Secret, without the blanks around it. It is read for each backup, so that new credentials need no restart.
+/// Reads a key or credential from the backup secret folder, trimming white space. It is read for each backup, so that
+/// new credentials need no restart.
 pub(super) fn secret(folder: &Path, name: &str) -> anyhow::Result<Zeroizing<String>> {
     let file = folder.join(name);
     let text = std::fs::read_to_string(&file).map(Zeroizing::new).with_context(|| {
@@ -41,10 +42,10 @@ pub(super) fn secret(folder: &Path, name: &str) -> anyhow::Result<Zeroizing<Stri
     Ok(Zeroizing::new(text.trim().to_owned()))
 }
 
-/// `base` is the node's folder.
+/// Opens the folder or S3 bucket that `config` names. Relative paths are resolved against `base`, the node's folder.
 pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<dyn ObjectStore>> {
     let Some((bucket, prefix)) = config.bucket() else {
-        // A folder that was made here would hide a disk that is not mounted.
+        // The folder is not created, because that would hide an unmounted disk.
         let folder = base.join(&config.target);
         ensure!(folder.is_dir(), "there is no such folder; create or mount it");
         let store = LocalFileSystem::new_with_prefix(folder)?;
@@ -72,7 +73,8 @@ pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<
     Ok(Box::new(PrefixStore::new(builder.build()?, prefix)))
 }
 
-/// In place of the library's own client, which would choose the provider of TLS for the whole workspace, and bounds no answer.
+/// The HTTP client for S3. It replaces that of `object_store`, which would force its TLS provider on the whole
+/// workspace and does not limit the size of responses.
 #[derive(Clone, Debug)]
 struct Http(Client<HttpRequestBody>);
 
@@ -92,7 +94,7 @@ impl HttpConnector for Http {
 
 #[async_trait::async_trait]
 impl HttpService for Http {
-    /// Every request of a backup may be repeated.
+    /// Sends one S3 request. Every failure is reported as retryable, because all backup requests are safe to repeat.
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let answer = self
             .0

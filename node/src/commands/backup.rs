@@ -1,4 +1,5 @@
-//! `althing-node backup`, which the commands of `althing` and `kubectl althing` start beside a node.
+//! The subcommand `althing-node backup`, which takes, lists, verifies and restores backups. `althing` and `kubectl
+//! althing` run it on a node's files.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -60,10 +61,10 @@ enum Action {
     },
 }
 
-/// The outcome for one group, for programs and for people.
+/// The result of a backup command for one group, as JSON and as lines of text.
 type Report = (Value, Vec<String>);
 
-/// Prints a report for each group, and returns whether all went well.
+/// Runs a backup command for each selected group and prints the results. Returns whether it succeeded for all.
 pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> {
     let config = files.config()?;
     ensure!(
@@ -156,7 +157,8 @@ impl Node<'_> {
         }
     }
 
-    /// A restored ledger is uploaded at the next start, and the node never deletes a store's ledger for that.
+    /// Fails if the group's external database already has a ledger. A restored ledger is uploaded at the next start,
+    /// and the node never overwrites an existing one for that.
     fn require_empty_store(&self, spec: &GroupSpec) -> anyhow::Result<()> {
         let connection = &spec.config.store.connection;
         if !connection.is_empty() {
@@ -213,7 +215,7 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
     for (series, numbers) in archive.list()? {
         for number in numbers {
             let index = match archive.index(Name { series, number }) {
-                // The others are the choice that a person then has.
+                // Keep listing, so that the user can choose among the remaining backups.
                 Err(error) if error.is::<Unusable>() => {
                     indexes.push(json!({"error": error.to_string()}));
                     lines.push(error.to_string());

@@ -1,4 +1,5 @@
-//! What the commands that verify a backup or a store share: a scratch folder, lines about progress, and the final check.
+//! Helpers for the commands that verify a backup or an external database: a temporary folder, progress output, and the
+//! final check against the checkpoint.
 
 use std::cell::Cell;
 use std::fmt::Display;
@@ -16,22 +17,23 @@ use anyhow::{Context, ensure};
 
 use crate::backup::lock;
 
-/// The interval of lines about progress. They also keep a connection of `kubectl althing` from looking dead.
+/// The interval between progress lines. They also keep the connection of `kubectl althing` from appearing idle.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
-/// A check ends when less space is free, because a full disk would halt the running node.
+/// The free disk space below which a verification is aborted, because a full disk would halt the running node.
 const FREE_BYTES_MIN: u64 = 64 << 20;
 
-/// An empty folder for one check. Dropping it deletes it.
+/// A locked temporary folder in which a verification rebuilds a ledger. It is deleted on drop.
 pub(crate) struct Scratch {
     pub(crate) path: PathBuf,
     _lock: File,
 }
 
 impl Scratch {
-    /// Creates the folder in `parent`, or else in the group's data folder.
+    /// Creates the temporary folder in `parent`, or else in the group's data folder. Fails if another verification is
+    /// using it, or the disk lacks room for a copy of the ledger.
     pub(crate) fn create(spec: &GroupSpec, parent: Option<&PathBuf>) -> anyhow::Result<Self> {
         let path = Self::path(spec, parent);
-        // A check that was killed has left a whole ledger.
+        // Dropping the first guard deletes any ledger that a killed verification has left.
         drop(Self::lock(path.clone())?);
         let scratch = Self::lock(path)?;
         // The copy is about as large as the ledger, and compaction needs more.
@@ -41,7 +43,7 @@ impl Scratch {
         Ok(scratch)
     }
 
-    /// Deletes the folder that a killed check has left in the group's data folder.
+    /// Deletes the temporary folder that a killed verification has left in the group's data folder, if any.
     pub(crate) fn remove_abandoned(spec: &GroupSpec) {
         drop(
             Some(Self::path(spec, None))
@@ -88,7 +90,8 @@ pub(crate) struct ProgressLines<'a> {
     group: GroupId,
     scratch: Option<&'a Scratch>,
     shown: Cell<Instant>,
-    /// Set when the scratch folder's disk is nearly full, or the reader is gone. In a pod, nothing else would end this process then.
+    /// Set to abort the command when the disk is nearly full or standard error is closed. In a pod, nothing else would
+    /// end the process after the user disconnects.
     pub(crate) stopped: AtomicBool,
 }
 
@@ -115,7 +118,8 @@ impl<'a> ProgressLines<'a> {
     }
 }
 
-/// Requires that former sealers cannot have made a verified ledger. `source` names where it has come from.
+/// Fails if the trusted checkpoint cannot confirm a rebuilt ledger, which former sealers could then have forged.
+/// `source` names its origin in the error.
 pub(crate) fn require_confirmed(spec: &GroupSpec, ledger: &Ledger, source: &str) -> anyhow::Result<()> {
     let trust = spec.trust(ledger.suite());
     ensure!(

@@ -1,6 +1,7 @@
-//! The file with a node's wrapped data key.
+//! Manages `disk.key`, the file that holds the node's data key in wrapped (encrypted) form.
 //!
-//! Invariant: the file is written only with a text that has just been unwrapped, and before anything is encrypted under its key.
+//! Invariant: a wrapped key is written only after unwrapping it has been tested, and before any data is encrypted with
+//! it.
 
 use std::path::{Path, PathBuf};
 
@@ -11,15 +12,17 @@ use anyhow::{Context, bail, ensure};
 use super::provider::{Key, Provider, read_text, wrapper_of};
 use crate::os::durable;
 
+/// The key that encrypts the node's data, and the file in which it is stored.
 pub(super) struct DataKey {
     file: PathBuf,
     pub(super) key: Key,
-    /// The text of the file.
+    /// The data key in wrapped form, as it is stored in the file.
     wrapped: String,
 }
 
 impl DataKey {
-    /// Unwraps the key in `file`. Makes one if there is no such file, and no group beside it needs the old one.
+    /// Reads and unwraps the data key in `file`. If the file is missing, generates a new key, but fails if a group's
+    /// data is already encrypted.
     pub(super) fn open(file: PathBuf, provider: &Provider) -> anyhow::Result<Self> {
         if let Some(text) = read_text(&file)? {
             let key = provider.unwrapped(&text)?;
@@ -46,17 +49,18 @@ impl DataKey {
         wrapper_of(&self.wrapped).unwrap_or_default()
     }
 
-    /// Wraps the key anew, unless the present wrapping key opens the file. After a success, a restart would succeed too.
+    /// Rewraps the data key and rewrites its file, if the wrapping key was rotated or the file is missing. Success
+    /// means that the node could also unwrap the key after a restart.
     pub(super) fn follow(&mut self, provider: &Provider) -> anyhow::Result<()> {
         let found = read_text(&self.file)?;
-        // Somebody may have put back the key of older ledgers.
+        // Do not overwrite a changed file: somebody may have restored the key of older ledgers.
         ensure!(
             found.as_ref().is_none_or(|text| **text == self.wrapped),
             "{} was changed while the node ran; restart the node to use it, or delete it to keep the key in use",
             self.file.display()
         );
         let fresh = provider.wrap(&self.key)?;
-        // Two keys of Vault have the same name here, so only unwrapping tells.
+        // Different Vault keys can have the same label, such as `vault:v1`, so only unwrapping distinguishes them.
         let is_current = wrapper_of(&fresh) == Some(self.wrapped_by()) && provider.unwrapped(&self.wrapped).is_ok();
         if found.is_some() && is_current {
             return Ok(());
@@ -76,7 +80,8 @@ impl DataKey {
     }
 }
 
-/// A new key beside such a group would leave the disk with two, of which the node can use only one.
+/// Returns the folder of a group in `data` that is encrypted, if any. A new data key must not be generated then,
+/// because the node can use only one.
 fn encrypted_group(data: &Path) -> Option<PathBuf> {
     let mut folders = data.read_dir().ok()?.flatten().map(|entry| entry.path());
     folders.find(|folder| VoteLog::is_encrypted(&folder.join(VOTES_FILE)))

@@ -1,10 +1,15 @@
-//! Encryption at rest: gets the node's data key, and keeps it wrapped by the present wrapping key (ADR 0096).
+//! Key management for encryption at rest (ADR 0096).
+//!
+//! The node encrypts its data with a random *data key*. That key is stored in `disk.key`, encrypted ("wrapped") by a
+//! *wrapping key* from a file or from Vault. This module unwraps the data key, and rewraps it when the wrapping key is
+//! rotated.
 //!
 //! ```text
 //! key folder ─▶ provider (a key, or Vault) ◀─▶ disk.key ─▶ data key ─▶ Engines: ledgers, vote logs, saved pools
 //! ```
 //!
-//! Invariant: a node that is to encrypt has no [`Engines`] until it has its key, so nothing can be written in the clear meanwhile.
+//! Invariant: with encryption enabled, no storage [`Engines`] exist until the key is available, so nothing can be
+//! written unencrypted.
 
 mod data_key;
 mod provider;
@@ -32,13 +37,18 @@ use self::provider::{Entries, Provider};
 use crate::files::NodeFiles;
 use crate::os::one_line::one_line;
 
-/// Between two looks at the key folder.
+/// The interval at which the key folder is checked for changes.
 const POLL: Duration = Duration::from_secs(1);
-/// Between two checks while the folder stays the same: after a failure, and after a success.
+/// The delay before a failed key check is repeated, if the key folder has not changed. `RECHECK` applies after a
+/// success.
 const RETRY: Duration = Duration::from_secs(3);
 const RECHECK: Duration = Duration::from_secs(60);
 
-/// The engines of a node that does not run. Fails if it is to encrypt and cannot get its key now.
+/// Returns the storage engines for a one-off command, which encrypt if the node is configured to.
+///
+/// # Errors
+///
+/// Fails if encryption is enabled and the data key cannot be obtained at the first attempt.
 pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -> anyhow::Result<Engines> {
     if !config.encryption.enable {
         return Ok(Engines::default());
@@ -49,12 +59,13 @@ pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -
     Ok(Engines::encrypted(Cipher::new(&*keeper.suite, &data_key.key)?))
 }
 
-/// The way to the disk of a running node.
+/// Provides a running node's storage engines. With encryption enabled, they are available only once the data key is.
 #[derive(Debug)]
 pub struct DiskKey {
-    /// None if the node does not encrypt.
+    /// The state shared with the key management thread, or `None` if encryption is disabled.
     shared: Option<Arc<Shared>>,
-    /// Not in `shared`: the keeper's thread may outlive RocksDB's globals.
+    /// The storage engines, created on first use. They are not in `shared`, because the key management thread may
+    /// outlive RocksDB's global state.
     engines: OnceLock<Engines>,
 }
 
@@ -67,7 +78,8 @@ struct Shared {
 }
 
 impl DiskKey {
-    /// Returns after the first attempt to get the key. A thread goes on trying, and then follows rotations, until `stop`.
+    /// Makes one attempt to obtain the data key, if encryption is enabled. It then starts a thread that retries and
+    /// handles key rotations until `stop` is cancelled.
     pub(crate) fn start(
         files: &NodeFiles,
         config: &NodeConfig,
@@ -98,31 +110,36 @@ impl DiskKey {
         Ok(Self { shared, engines })
     }
 
-    /// Fails, with the cause, while the node waits for its key.
+    /// Returns the engines with which groups open their storage.
+    ///
+    /// # Errors
+    ///
+    /// Fails, with the cause, while the data key is unavailable.
     pub fn engines(&self) -> Result<&Engines, OpenGroupError> {
         let Some(shared) = &self.shared else {
             return Ok(self.engines.get_or_init(Engines::default));
         };
-        // Before the cipher, which is set before the problem is cleared.
+        // Read the problem first. The cipher is set before the problem is cleared, so a missing cipher always has a
+        // cause.
         let problem = shared.status.lock().problem.clone();
         let cipher = shared.cipher.get();
         let cipher = cipher.ok_or_else(|| OpenGroupError::Key(problem.unwrap_or_default()))?;
         Ok(self.engines.get_or_init(|| Engines::encrypted(cipher.clone())))
     }
 
-    /// None if the node does not encrypt.
+    /// Returns the state of disk encryption, or `None` if it is disabled.
     pub(crate) fn status(&self) -> Option<EncryptionStatus> {
         Some(self.shared.as_ref()?.status.lock().clone())
     }
 }
 
-/// Keeps the data key and its file.
+/// The state of the thread that obtains the data key and keeps it wrapped with the current wrapping key.
 struct Keeper {
     folder: PathBuf,
     file: PathBuf,
     suite: Arc<dyn Suite>,
     data_key: Option<DataKey>,
-    /// The folder at the last check, and when the next is due if it stays so.
+    /// The contents of the key folder at the last check, and when the next check is due if they do not change.
     checked: Option<(Entries, Instant)>,
     shared: Arc<Shared>,
 }

@@ -1,4 +1,4 @@
-//! Wraps and unwraps a data key with what the key folder offers.
+//! Wraps (encrypts) and unwraps the data key, using the key file or the Vault server that the key folder provides.
 //!
 //! ```text
 //! wrapped: vault:v<version>:<base64> <fingerprint of the data key>  or  secret:<fingerprint of the wrapping key>:<hex>
@@ -20,13 +20,14 @@ use super::vault::Vault;
 
 pub(super) type Key = Zeroizing<[u8; 32]>;
 
-/// The size of the largest Secret.
+/// The maximum number of bytes read from a key file, equal to the size limit of a Kubernetes Secret.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const CONTEXT: &[u8] = b"althing/data-key/v1";
-/// Of the data key's fingerprint. Nothing else shows that Vault's answer is the key: a wrong one would be wrapped anew, over the only copy.
+/// The length of the fingerprint that verifies the data key returned by Vault. Without it, a wrong key could be
+/// rewrapped and overwrite the only copy of the right one.
 const CHECK_BYTES: usize = 16;
 
-/// The text of a file without the space around it; none if there is no such file.
+/// Reads a file of secret text and trims white space. Returns `None` if the file does not exist.
 pub(super) fn read_text(file: &Path) -> anyhow::Result<Option<Zeroizing<String>>> {
     let mut bytes = Zeroizing::new(Vec::new());
     match std::fs::File::open(file).and_then(|it| it.take(FILE_BYTES_MAX).read_to_end(&mut bytes)) {
@@ -36,7 +37,7 @@ pub(super) fn read_text(file: &Path) -> anyhow::Result<Option<Zeroizing<String>>
     }
 }
 
-/// The files of a key folder that are not empty.
+/// The contents of the non-empty files in the key folder, by file name.
 #[derive(PartialEq, Eq)]
 pub(super) struct Entries(BTreeMap<&'static str, Zeroizing<String>>);
 
@@ -60,7 +61,8 @@ impl Entries {
     }
 }
 
-/// The name of the key that wrapped this; none for a text of another form. It is shown in statuses and metrics.
+/// Returns the label of the wrapping key in a wrapped data key, such as `vault:v2`, or `None` if the text is malformed.
+/// The label appears in statuses and metrics.
 pub(super) fn wrapper_of(wrapped: &str) -> Option<&str> {
     let (name, _) = wrapped.rsplit_once(':')?;
     let id = name.strip_prefix("vault:v").or_else(|| name.strip_prefix("secret:"))?;
@@ -88,6 +90,7 @@ impl SecretKey {
     }
 }
 
+/// The wrapping keys that the key folder provides: a current and a previous local key, and Vault.
 pub(super) struct Provider {
     key: Option<SecretKey>,
     previous: Option<SecretKey>,
@@ -111,7 +114,7 @@ impl Provider {
         self.vault.iter().for_each(Vault::renew_token);
     }
 
-    /// With the present wrapping key.
+    /// Encrypts the data key with the current wrapping key: the local key if there is one, and otherwise Vault's.
     pub(super) fn wrap(&self, data_key: &Key) -> anyhow::Result<String> {
         if let Some(SecretKey { name, cipher }) = &self.key {
             return Ok(format!(

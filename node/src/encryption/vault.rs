@@ -23,9 +23,10 @@ const LIMITS: Limits = Limits {
     connect_timeout: None,
     response_bytes_max: 64 << 10,
 };
-/// Of Vault's own words in an error.
+/// The maximum number of characters that an error quotes from Vault's response.
 const ERROR_CHARS_MAX: usize = 200;
 
+/// A blocking client that encrypts and decrypts with one key of Vault's transit engine.
 pub(super) struct Vault {
     key: TransitKey,
     token: HeaderValue,
@@ -34,15 +35,16 @@ pub(super) struct Vault {
 
 #[derive(Debug, PartialEq, Eq)]
 struct TransitKey {
-    /// Scheme, host and port.
+    /// The Vault server's base URL: scheme, host and port.
     server: String,
-    /// The engine's path, which may begin with a namespace.
+    /// The mount path of Vault's transit engine, which may begin with a namespace.
     mount: String,
     name: String,
 }
 
 impl TransitKey {
-    /// The error does not repeat the text, which may be a token in the wrong file.
+    /// Parses a URL such as `https://vault:8200/v1/transit/keys/althing`. The error does not quote the input, which
+    /// could be a token in the wrong file.
     fn parse(url: &str) -> anyhow::Result<Self> {
         let parts = url.parse::<Uri>().ok().and_then(|uri| {
             let scheme = uri.scheme_str().filter(|it| ["http", "https"].contains(it))?;
@@ -70,7 +72,7 @@ impl Vault {
         Ok(Self { key, token, tls })
     }
 
-    /// Returns `vault:v<version>:<base64>`, by the newest version of the key.
+    /// Encrypts `plain` with the newest version of the transit key, and returns `vault:v<version>:<base64>`.
     pub(super) fn encrypt(&self, plain: &[u8]) -> anyhow::Result<String> {
         self.transit("encrypt", &json!({"plaintext": STANDARD.encode(plain)}), "ciphertext")
     }
@@ -81,7 +83,8 @@ impl Vault {
         Ok(Zeroizing::new(plain.context("Vault's answer is not base64")?))
     }
 
-    /// Keeps a periodic token alive. Other tokens cannot be renewed, and the next call tells if one has expired.
+    /// Renews the Vault token, which keeps a periodic token from expiring. Errors are ignored: not every token is
+    /// renewable, and the next request reports an expired one.
     pub(super) fn renew_token(&self) {
         let _ = self.post("auth/token/renew-self", &json!({}));
     }
@@ -112,7 +115,8 @@ impl Vault {
         bail!("Vault at {server} does not {action} with the key {name} ({status}: {said}); {advice}")
     }
 
-    /// Blocks, also inside a runtime. A redirection is not followed, because the token would go along.
+    /// Sends a POST request to Vault, and returns the status and the JSON body. It blocks, and may be called inside an
+    /// async runtime. Redirects are not followed, because they would disclose the token.
     fn post(&self, path: &str, body: &Value) -> anyhow::Result<(StatusCode, Value)> {
         let request = Request::post(format!("{}/v1/{path}", self.key.server))
             .header("x-vault-token", &self.token)
@@ -121,7 +125,7 @@ impl Vault {
         let run = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             let answer = runtime.block_on(https.send(request));
-            // Dropping it would wait for a name server.
+            // Dropping the runtime would wait for a pending DNS lookup.
             runtime.shutdown_background();
             let answer = answer?;
             anyhow::Ok((

@@ -1,4 +1,5 @@
-//! Keeps a group's checkpoint file up to date on a machine without an operator. In a pod the folder is read-only.
+//! Keeps a group's `group.N.checkpoint` up to date, for nodes that run without an operator. In a Kubernetes pod the
+//! folder is read-only, so the node does not write the file.
 
 use std::io::ErrorKind;
 use std::path::PathBuf;
@@ -10,10 +11,11 @@ use tracing::warn;
 use crate::files::read_checkpoint;
 use crate::os::durable;
 
+/// Writes a running group's newest trusted block to its `group.N.checkpoint`.
 #[derive(Debug)]
 pub(super) struct CheckpointWriter {
     path: PathBuf,
-    /// The last head that has been considered as a checkpoint.
+    /// The hash of the last block that was considered as a checkpoint, to skip the work while the head is unchanged.
     considered: Option<B256>,
     last_error: Option<ErrorKind>,
 }
@@ -27,7 +29,8 @@ impl CheckpointWriter {
         }
     }
 
-    /// Rewrites the file if a newer checkpoint is due. When the group stops, it also records the ledger's last height.
+    /// Rewrites the checkpoint file if a newer checkpoint is due. With `is_stopping`, it also records the ledger's
+    /// final height.
     pub(super) fn refresh(&mut self, replica: &Replica, is_stopping: bool) {
         let head = replica.ledger().head();
         let is_unchanged = self.considered == Some(head.hash) && !is_stopping;

@@ -6,6 +6,7 @@ use althing_types::NodeId;
 use althing_types::config::GroupConfig;
 use parking_lot::RwLock;
 
+/// A group's client allowlist and request rate limit on this node.
 #[derive(Debug)]
 pub(crate) struct ClientRules {
     allowlist: RwLock<BTreeSet<NodeId>>,
@@ -20,13 +21,14 @@ impl ClientRules {
         }
     }
 
-    /// A client without a key is on no list.
+    /// Returns whether the allowlist is empty or contains this certificate key. A client without a key passes only an
+    /// empty list.
     pub(crate) fn allows(&self, public_key: Option<&NodeId>) -> bool {
         let allowlist = self.allowlist.read();
         allowlist.is_empty() || public_key.is_some_and(|key| allowlist.contains(key))
     }
 
-    /// Returns whether the list has changed.
+    /// Replaces the client allowlist, and returns whether it has changed.
     pub(crate) fn set_allowlist(&self, keys: &BTreeSet<NodeId>) -> bool {
         std::mem::replace(&mut *self.allowlist.write(), keys.clone()) != *keys
     }

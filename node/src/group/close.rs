@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use super::Group;
 
-/// The maximum wait for readers of the ledger.
+/// How long to wait for readers to release the ledger of a stopped group.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Waits until all other references to a stopped group are dropped, and closes its ledger on this thread; false on timeout. Repeats the
-/// stop notification for late subscribers.
+/// Waits until all other references to a stopped group are dropped, and closes its ledger on this thread. Returns false
+/// on timeout. It repeats the stop notification, so that late subscribers release the group too.
 pub(crate) fn wait_closed(mut group: Arc<Group>) -> bool {
     let deadline = Instant::now() + CLOSE_TIMEOUT;
     while let Err(shared) = Arc::try_unwrap(group) {

@@ -1,4 +1,4 @@
-//! The environment that this process gives a replica.
+//! Builds the `Environment` through which a replica uses the real clock, storage and worker threads.
 
 use std::sync::{Arc, LazyLock};
 
@@ -18,7 +18,8 @@ static WORKERS: LazyLock<Option<Workers>> = LazyLock::new(|| {
     Workers::new(cores, thread_time)
 });
 
-/// Returns the environment for a group with these settings. Its metrics go nowhere.
+/// Creates the environment in which a group's ledger is opened and executed. Metrics are discarded unless the caller
+/// replaces that field.
 pub(crate) fn environment(spec: &GroupSpec, suite: &Arc<dyn Suite>, engines: Engines, clock: Clock) -> Environment {
     #[derive(Debug)]
     struct NoMetrics;

@@ -1,4 +1,4 @@
-//! A running group: exposes its state and stops it.
+//! The handle to a running group, through which the rest of the node reads its state and stops it.
 
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -23,16 +23,16 @@ use crate::backup::Schedule;
 use crate::metrics::Metrics;
 use crate::os::clock::Clock;
 
-/// A running group: its [`Replica`], whose methods it shares, with its threads, store and backups.
+/// A running group: its [`Replica`], to which it dereferences, and its threads, external database and backups.
 ///
-/// Dropping it does not stop it; [`Group::stop`] does.
+/// Dropping it does not stop the threads; call [`Group::stop`].
 pub struct Group {
     id: GroupId,
     genesis_block: B256,
     replica: Replica,
     clock: Clock,
     metrics: Metrics,
-    /// Held during a stop, so that a second caller also waits for its end.
+    /// A lock that is held during `stop`, so that a concurrent caller also waits until the group has stopped.
     stopping: Mutex<()>,
     settings_digest: Option<B256>,
     pub(crate) clients: ClientRules,
@@ -59,7 +59,8 @@ impl Deref for Group {
 }
 
 impl Group {
-    /// Starts the threads of an open group.
+    /// Connects an opened replica to the network and starts its threads. Fails if the replica or a thread cannot be
+    /// started.
     pub fn start(
         mut open: OpenReplica,
         metrics: Metrics,
@@ -107,7 +108,7 @@ impl Group {
         self.id
     }
 
-    /// None if the node makes no backups.
+    /// Returns the handle to the group's backup thread, or `None` if backups are disabled.
     pub(crate) fn backups(&self) -> Option<&Schedule> {
         self.backups.get()
     }
@@ -121,7 +122,7 @@ impl Group {
         self.checkpoint.lock().refresh(self, false);
     }
 
-    /// The group as announced to peers.
+    /// Returns the group's id and the hash of its block 0, which the node announces to peers.
     pub const fn served(&self) -> ServedGroup {
         ServedGroup {
             group: self.id,
@@ -129,24 +130,25 @@ impl Group {
         }
     }
 
-    /// The group's events from now on.
+    /// Subscribes to notifications of the group's new blocks and pending transactions.
     pub fn subscribe(&self) -> broadcast::Receiver<GroupEvent> {
         self.host.subscribers.subscribe()
     }
 
-    /// Halts the group if its store has failed or has another owner. A group that writes notices that by itself.
+    /// Halts the group if its external database has failed or was taken over by another process. This is needed for
+    /// idle groups; others notice at their next write.
     pub(crate) fn follow_store(&self) {
         if let Some(fault) = self.store.as_ref().and_then(|store| store.fault()) {
             self.halt(HaltReason::of_storage(&fault, &fault));
         }
     }
 
-    /// Whether the last probe of its store succeeded; true without a store.
+    /// Returns whether the last probe of the external database succeeded, or true if the group has none.
     pub(crate) fn store_answers(&self) -> bool {
         self.store.as_ref().is_none_or(|store| store.silence().is_none())
     }
 
-    /// Keccak-256 of the text of the `group.N.ini` it runs with; none when there was no such file at its start.
+    /// Returns the digest of the `group.N.ini` with which the group was started, or `None` if there was no such file.
     pub const fn settings_digest(&self) -> Option<B256> {
         self.settings_digest
     }
@@ -159,8 +161,8 @@ impl Group {
         &self.metrics
     }
 
-    /// Whether clients are served: the group runs, is in sync and reaches a quorum (spec/ledger.md 8). A sealer without a vote log must
-    /// also know whether the group is new.
+    /// Checks that the group can serve clients: it is running, in sync and connected to a quorum (spec/ledger.md 8). A
+    /// sealer without a vote log must also have learned whether the group is new. The error gives the reason.
     pub fn serves(&self) -> anyhow::Result<()> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),

@@ -7,7 +7,7 @@ use althing_network::NetworkHandle;
 use althing_replica::env::{Inbox, Listener, Module, Network};
 use althing_types::{Bytes, GroupId, Lane, NodeId, SealerSet};
 
-/// The node's connections, as one group sees them.
+/// Implements the replica's `Network` trait for one group, on top of the node's shared peer connections.
 #[derive(Debug)]
 pub(super) struct GroupNetwork {
     pub(super) network: NetworkHandle,
@@ -45,7 +45,7 @@ impl Network for GroupNetwork {
     }
 
     fn is_of_own_agency(&self, peer: &NodeId) -> bool {
-        // Names prove nothing, because an agency writes its name itself.
+        // Compare keys rather than names, because an agency can put any name into the certificates that it issues.
         let key = self.network.identity_of(peer).and_then(|it| it.agency_key);
         key.is_some() && key == self.network.identity().agency_key
     }

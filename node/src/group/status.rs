@@ -1,4 +1,5 @@
-//! A group's health, for disruption checks (`althing_status`), readiness and metrics.
+//! Determines a group's health and readiness, for `althing_status`, `/readyz` and the metrics. The operator uses this
+//! status to decide whether a node may be restarted.
 
 use althing_consensus::ConsensusStatus;
 use althing_execution::governance;
@@ -12,18 +13,19 @@ use anyhow::{anyhow, bail};
 
 use super::Group;
 
-/// Missing sealers that one status names.
+/// The maximum number of unreachable sealers that a status message names.
 const MISSING_MAX: usize = 8;
-/// Dial errors in one status; the log has all of them.
+/// The maximum number of connection errors in a status message. The log has all of them.
 const DIAL_ERRORS_MAX: usize = 3;
 
 impl Group {
-    /// Whether this node seals and does not vote.
+    /// Returns whether this node is a sealer that currently abstains from voting, because its earlier votes may have
+    /// been lost.
     pub fn abstains(&self) -> bool {
         abstention(&self.consensus()).is_some()
     }
 
-    /// The role that this node's own ledger gives it.
+    /// Returns this node's role in the group, according to its own ledger.
     pub fn role(&self) -> GroupRole {
         if self.consensus().sealing {
             return GroupRole::Sealer;
@@ -31,7 +33,7 @@ impl Group {
         if self.is_listed() {
             return GroupRole::Observer;
         }
-        // A node gets a block with a decision about it only if it is or was a member.
+        // A node receives the block with a membership decision about itself only if it is or was a member.
         let state = governance(&self.ledger().state_latest()).ok().flatten();
         if state.is_some_and(|state| state.next_number(&Subject::Node(self.own())) > 1) {
             GroupRole::Removed
@@ -40,7 +42,7 @@ impl Group {
         }
     }
 
-    /// Requires that this node gets the group's blocks. The error says whether it is joining or was removed.
+    /// Checks that this node is a member of the group. The error states whether it is still joining or was removed.
     pub fn membership(&self) -> anyhow::Result<()> {
         if self.is_member() {
             return Ok(());
@@ -53,7 +55,8 @@ impl Group {
         })
     }
 
-    /// For how long transactions have waited for the next block. A node that has halted, is behind or is no member cannot tell.
+    /// Returns how long executable transactions have waited for the next block, in milliseconds. Returns 0 if the node
+    /// cannot judge that, because it has halted, is behind or is not a member.
     pub fn standstill_ms(&self) -> u64 {
         let height = self.ledger().head().height;
         let is_behind = self.sync().highest.is_some_and(|highest| highest.height > height);
@@ -63,8 +66,12 @@ impl Group {
         self.pool().with(|pool| pool.standstill()).duration_ms(height)
     }
 
-    /// Requires that the group has not forked, that the node serves its clients and does not abstain as a sealer, and that a quorum votes
-    /// and makes blocks. The error is the reason.
+    /// Checks that the group is fully ready on this node.
+    ///
+    /// # Errors
+    ///
+    /// Fails, with the reason, if the group has forked, is stalled or cannot serve clients, if its external database
+    /// does not respond, or if this sealer or too many others abstain from voting.
     pub fn readiness(&self) -> anyhow::Result<()> {
         if let Some(height) = self.forked_at() {
             bail!(
@@ -83,6 +90,7 @@ impl Group {
         why.map_or(Ok(()), |why| Err(anyhow!("group {}: {why}", self.id())))
     }
 
+    /// Returns the group's status, as `althing_status` reports it.
     pub fn status(&self) -> GroupStatus {
         let consensus = self.consensus();
         let sync = self.sync();
@@ -129,8 +137,10 @@ impl Group {
     }
 }
 
-/// The reason why a running group is not ready, as the predicate of a sentence. A sealer without a vote log is not ready while it
-/// does not know whether the group is new, because the others could begin without it.
+/// Returns why a running group cannot serve clients, as text to follow "group N", or `None` if it can.
+///
+/// A sealer without a vote log is not ready until it knows whether the group is new, because the others could start
+/// without it.
 pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
     if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
         let is_offered = sync.peers.iter().any(|(_, status)| status.has_block(height + 1));
@@ -186,7 +196,7 @@ fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {
     )
 }
 
-/// The failed dials that may be the cause of a missing quorum, as clauses to append.
+/// Returns the connection errors that may explain a missing quorum, as text to append to a status message.
 fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)]) -> String {
     let is_missed = |peer: &PeerAddress| {
         !consensus.quorum_connected() && peer.node_id.is_none_or(|id| consensus.sealers.contains(&id))
@@ -200,7 +210,7 @@ fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)])
         .collect()
 }
 
-/// Why a sealer does not vote, which makes it count as down (spec/ledger.md 3).
+/// Returns an explanation if this sealer abstains from voting, which makes it count as down (spec/ledger.md 3).
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     let through = consensus
         .abstaining_through
@@ -222,7 +232,8 @@ fn standstill(waited_ms: u64, height: u64) -> Option<String> {
         .then(|| format!("it is stalled: transactions have waited {seconds} s for block {height}"))
 }
 
-/// Why a group whose sealers are connected cannot make a block.
+/// Returns an explanation if a quorum of sealers is connected, but so many abstain from voting that no block can be
+/// decided.
 fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Option<String> {
     let connected = consensus
         .sealers

@@ -8,12 +8,13 @@ use althing_replica::{Connector, engine_name};
 use althing_types::config::StorageEngine;
 use althing_types::{GroupId, NodeId};
 
-/// The store of one group of one node, as its settings describe it.
+/// The settings for connecting to one group's external database.
 #[derive(Debug)]
 pub(crate) struct StoreConnector {
-    /// The folder that `[storage] connection` names.
+    /// The folder with the database's URI and certificates (`[storage] connection`).
     pub(crate) connection: PathBuf,
-    /// `[storage] type`. With RocksDB, the ledger leaves whichever server the connection names.
+    /// The configured engine, which the URI must match. With RocksDB, any database is accepted, because the ledger is
+    /// being moved out of it.
     pub(crate) engine: StorageEngine,
     pub(crate) node: NodeId,
     pub(crate) group: GroupId,

@@ -1,13 +1,14 @@
-//! The events of a group for its clients: filters, subscriptions and waits for receipts.
+//! Broadcasts a group's events to the RPC server, which uses them for filters, subscriptions and waits for receipts.
 
 use althing_rpc::backend::GroupEvent;
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
 
-/// Events that a slow subscriber may lag behind before it loses some.
+/// The number of events by which a subscriber may lag before it loses the oldest.
 const LAG_MAX: usize = 4_096;
 
-/// The channel is made for the first subscriber, because it allocates its whole capacity at once.
+/// The broadcast channel for a group's events. It is created for the first subscriber, because it allocates its whole
+/// capacity at once.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers(Mutex<Option<broadcast::Sender<GroupEvent>>>);
 

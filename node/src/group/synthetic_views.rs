@@ -1,5 +1,8 @@
-//! The numbers that FISCO's methods show as views. FISCO's monitors take a sealer for dead when neither height nor view moves, and the real
-//! view of an idle group stands still. So they are shown a *pulse*: the seconds since 1970 while a sealer works, and otherwise 0 (ADR 0071).
+//! Computes the numbers that FISCO's methods report as consensus views (ADR 0071).
+//!
+//! FISCO's monitors consider a sealer dead if neither its height nor its view advances, and the real view of an idle
+//! group never changes. The node therefore reports the time in seconds since 1970 for a healthy sealer, and 0 for any
+//! other.
 
 use althing_consensus::ConsensusStatus;
 use althing_replication::sync::SyncView;
@@ -10,6 +13,8 @@ use althing_types::status::GroupStatus;
 use super::Group;
 
 impl Group {
+    /// Returns the numbers to report to FISCO's monitors as views: the current time for each healthy node, and
+    /// otherwise 0.
     pub fn synthetic_views(&self) -> SyntheticViews {
         let now_ms = self.clock().unix_ms();
         synthetic_views(self.own(), &self.status(), &self.consensus(), &self.sync(), now_ms)
@@ -27,13 +32,14 @@ fn synthetic_views(
         if *sealer == own {
             return Some(now_ms);
         }
-        // A sealer that has halted or is cut off still announces its height, but no distance.
+        // A sealer that has halted or lost its quorum still announces its height, but no distance to a quorum.
         let (_, announced) = sync.peers.iter().find(|(peer, _)| peer == sealer)?;
         announced.distance.map(|_| announced.unix_ms)
     };
     let working = |sealer: &NodeId| last_heard_ms(sealer).filter(|_| status.live.contains(sealer));
     let sealers = consensus.sealers.as_slice();
-    // An observer that reaches too few sealers to count them has its uplink's word.
+    // An observer that is not connected to a quorum relies on its uplink, the member through which it follows the
+    // chain.
     let has_quorum = sealers.iter().filter_map(working).count() >= consensus.quorum()
         || (!consensus.quorum_connected() && sync.uplink.is_some());
     let group_works = has_quorum && status.halted.is_none() && !status.stalled;

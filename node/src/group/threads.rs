@@ -14,13 +14,13 @@ use parking_lot::Mutex;
 use super::subscribers::Subscribers;
 use crate::os::clock::Clock;
 
-/// The [`Host`] of a replica in a node.
+/// The node's implementation of a replica's [`Host`], which runs each task on its own thread.
 #[derive(Debug)]
 pub(super) struct ThreadHost {
     chain_id: u64,
     group: GroupId,
     clock: Clock,
-    /// A channel for each kind of task. It holds one wake-up, so that one that comes during a poll is not lost.
+    /// One wake-up channel for each kind of task. It buffers one signal, so that a wake-up during a poll is not lost.
     wake_ups: [(Sender<()>, Receiver<()>); TaskKind::ALL.len()],
     running: Mutex<Vec<JoinHandle<()>>>,
     pub(super) subscribers: Subscribers,

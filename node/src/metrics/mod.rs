@@ -92,11 +92,12 @@ fn disk_histogram() -> Histogram {
     Histogram::new([0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 5.0])
 }
 
-/// The node's metrics, from which each group takes its own.
+/// The node's Prometheus metrics. `group` returns a handle to those of one group.
 #[derive(Clone, Debug)]
 pub struct NodeMetrics(Arc<Families>);
 
 impl NodeMetrics {
+    /// Creates the metrics and registers them with the prefix `althing`.
     pub fn register(registry: &mut Registry) -> Self {
         let families = Families::new();
         let registry = registry.sub_registry_with_prefix("althing");
@@ -105,22 +106,24 @@ impl NodeMetrics {
         Self(Arc::new(families))
     }
 
-    /// Sets a certificate's expiry time.
+    /// Sets the gauge for a certificate's expiry time. `use` names the port: `p2p`, `rpc` or `channel`.
     pub fn certificate_end(&self, r#use: &'static str, unix_seconds: u64) {
         let end = self.0.certificate_end.get_or_create(&UseLabel { r#use });
         end.set(signed(unix_seconds));
     }
 
-    /// The file system of the data folder, in bytes.
+    /// Sets the gauges for the free and total bytes of the data folder's file system.
     pub fn data(&self, free: u64, size: u64) {
         self.0.data_free.set(signed(free));
         self.0.data_size.set(signed(size));
     }
 
+    /// Sets the gauge for the growth rate of the data folder.
     pub fn data_growth(&self, bytes_per_second: f64) {
         self.0.data_growth.set(bytes_per_second);
     }
 
+    /// Returns a handle that records metrics with this group's label.
     pub fn group(&self, group: GroupId) -> Metrics {
         Metrics {
             group: group.get(),
@@ -434,7 +437,7 @@ impl Metrics {
         }
     }
 
-    /// Whether this sealer abstains.
+    /// Sets the gauge that shows whether this sealer abstains from voting.
     pub fn abstaining(&self, abstains: bool) {
         self.families
             .abstaining
@@ -442,19 +445,19 @@ impl Metrics {
             .set(i64::from(abstains));
     }
 
-    /// For how long executable transactions have waited without a block.
+    /// Sets the gauge for how long executable transactions have waited without a new block.
     pub fn standstill(&self, seconds: u64) {
         let gauge = self.families.standstill.get_or_create(&self.label());
         gauge.set(signed(seconds));
     }
 
-    /// Whether this node is a sealer or an observer.
+    /// Sets the gauge that shows whether this node is a sealer or an observer of the group.
     pub fn member(&self, is_member: bool) {
         let gauge = self.families.member.get_or_create(&self.label());
         gauge.set(i64::from(is_member));
     }
 
-    /// The distance to the highest announced block.
+    /// Sets the gauge for the number of blocks by which this node trails the highest announced one.
     pub fn behind(&self, blocks: u64) {
         self.families.behind.get_or_create(&self.label()).set(signed(blocks));
     }

@@ -1,4 +1,4 @@
-//! The metrics of groups that have a store.
+//! The metrics of groups that use an external database.
 
 use std::collections::BTreeMap;
 
@@ -26,6 +26,7 @@ const STATES: [(StoreState, &str); 9] = [
     (StoreState::Fenced, "fenced"),
 ];
 
+/// The per-group metrics for the state, write latency and failures of external databases.
 #[derive(Debug)]
 pub(crate) struct StoreMetrics {
     state: Family<Labels, Gauge>,
@@ -105,7 +106,8 @@ impl StoreMetrics {
         })
     }
 
-    /// Replaces the gauges, so that a stopped group and a former server leave none behind.
+    /// Sets the gauges from the databases' current statuses. All are cleared first, so that none remains for a stopped
+    /// group or a replaced server.
     pub(crate) fn sample(&self, stores: &BTreeMap<GroupId, StoreStatus>) {
         [&self.state, &self.info, &self.copied]
             .into_iter()

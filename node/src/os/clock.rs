@@ -8,7 +8,7 @@ use althing_replica::env::{self, CpuTimer};
 
 use crate::os::cpu::thread_time;
 
-/// Seconds since 1970, for certificates.
+/// Returns the wall-clock time in seconds since 1970.
 pub fn unix_seconds() -> u64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -23,17 +23,17 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// A clock whose monotonic time begins now.
+    /// Creates a clock whose monotonic time starts at 0 now.
     pub fn start() -> Self {
         Self { start: Instant::now() }
     }
 
-    /// Milliseconds since the node started.
+    /// Returns the milliseconds since this clock was created, normally at the node's start.
     pub fn monotonic_ms(&self) -> u64 {
         u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// Milliseconds since 1970.
+    /// Returns the wall-clock time in milliseconds since 1970.
     pub fn unix_ms(&self) -> u64 {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         u64::try_from(since.as_millis()).unwrap_or(u64::MAX)

@@ -1,10 +1,10 @@
-//! Per-thread CPU time, which measures a stage independently of the machine's load.
+//! Per-thread processor time, which measures the cost of work independently of the machine's load.
 
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Processor time of the calling thread since its start.
+/// Returns the processor time that the calling thread has used since it started.
 pub(crate) fn thread_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }

@@ -1,11 +1,13 @@
-//! File descriptors: clients get a part of them, so that a ledger can always open its files.
+//! Limits client connections to a share of the process's file descriptors, so that ledgers can always open their files.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Clients get 1/`PARTS` of the limit. The rest is for ledgers (256 files each), peers, handshakes and the metrics port.
+/// Client connections may use 1/`PARTS` of the file descriptor limit. The rest is for ledgers (256 files each), peers,
+/// handshakes and the metrics port.
 const PARTS: u64 = 4;
 
-/// Raises the process's limit as far as it may, and returns how many of the `wanted` client connections fit into it.
+/// Raises the limit on open files to the hard limit, and returns how many of the `wanted` client connections fit into
+/// the clients' share of it.
 pub(crate) fn reserve_for_clients(wanted: usize) -> usize {
     let maximum = getrlimit(Resource::Nofile).maximum;
     let current = maximum;

@@ -1,4 +1,4 @@
-//! Files that a crash leaves whole: with their old contents or their new ones.
+//! Crash-safe file replacement: after a crash, a file has either its old or its new contents.
 
 use std::io;
 use std::path::Path;

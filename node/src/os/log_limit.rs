@@ -1,4 +1,5 @@
-//! A bound on the log lines that others can cause, so that no peer or client rotates the history out of the log.
+//! Rate-limits the log lines that peers and clients can trigger, so that they cannot rotate older entries out of the
+//! log.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -9,11 +10,13 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// Lines per log statement and period: enough for every peer to connect and disconnect.
+/// The maximum number of lines that one log statement may write per `PERIOD`. It suffices for every peer to connect and
+/// disconnect.
 const LINES_MAX: usize = 120;
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// Bounds each statement that warns, or informs about a peer. Debug lines are not bounded.
+/// A `tracing` layer that rate-limits each warning and error statement, and each info statement with a `peer` field.
+/// Debug output is not limited.
 #[derive(Debug, Default)]
 pub(crate) struct LogLimit(Mutex<HashMap<Identifier, (Instant, usize)>>);
 

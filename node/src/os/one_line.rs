@@ -1,4 +1,4 @@
-//! Errors as one line of text.
+//! Formats an error and its causes as one line of text.
 
 /// Joins an error and its causes, leaving out line breaks and causes that the text already contains.
 pub(crate) fn one_line(error: &anyhow::Error) -> String {

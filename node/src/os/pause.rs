@@ -1,11 +1,11 @@
-//! The sleep of a thread that must not delay a stop.
+//! An interruptible sleep for background threads, so that they do not delay a shutdown.
 
 use std::time::{Duration, Instant};
 
-/// How soon a waiting thread notices a stop or a request.
+/// The interval at which a sleeping thread checks for a stop or a request.
 pub(crate) const GLANCE: Duration = Duration::from_millis(200);
 
-/// Returns false as soon as `is_stopped`.
+/// Sleeps for `time`, waking early if `is_stopped` becomes true. Returns false if it was stopped.
 pub(crate) fn pause(time: Duration, is_stopped: impl Fn() -> bool) -> bool {
     let began = Instant::now();
     while let Some(left) = time.checked_sub(began.elapsed()).filter(|_| !is_stopped()) {

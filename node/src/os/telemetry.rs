@@ -51,7 +51,11 @@ impl<'a> MakeWriter<'a> for RotatingFile {
     }
 }
 
-/// Sets logging up for this process. Relative paths are relative to `base`.
+/// Installs the global logger. A relative log path is resolved against `base`.
+///
+/// # Errors
+///
+/// Fails if the log file cannot be opened, or a logger is already installed.
 pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
     let level = match config.level {
         LogLevel::Error => "error",

@@ -1,4 +1,4 @@
-//! Connects AMOP to the network: its messages in both directions, the coming and going of peers, and the clock.
+//! Connects the AMOP broker, which routes messages between applications, to the peer network and a timer.
 
 use std::sync::Arc;
 
@@ -11,7 +11,8 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-/// Also returns the task that feeds it, which belongs on the clients' threads: peers choose how much work it has.
+/// Creates the AMOP broker, and the task that passes network events and ticks to it. Spawn that task on the clients'
+/// runtime, because peers control how much work it does.
 pub(crate) fn connect(
     network: &NetworkHandle,
     registry: &mut Registry,
@@ -60,7 +61,8 @@ async fn feed(amop: Arc<Amop>, network: NetworkHandle, stop: CancellationToken) 
     }
 }
 
-/// One message at a time, so that a flood holds up neither the timers nor the clients on this thread.
+/// Passes one peer message to the AMOP broker and then yields, so that a flood cannot delay timers or clients on this
+/// thread.
 async fn serve_one(amop: &Amop, inbox: &Inbox, arrived: &Notify) {
     if inbox.serve(|frame| amop.receive(frame.peer, frame.payload)) {
         arrived.notify_one();

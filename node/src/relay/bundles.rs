@@ -1,4 +1,5 @@
-//! Connects the relay of bundles to the network, the clock and the operator's calls.
+//! Connects the bundle relay to the peer network, a timer and the operator's RPC calls. A *bundle* holds an agency's
+//! signed public facts, such as certificates and addresses.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,14 +17,15 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-/// An answer to the operator takes no further bundle from this size on.
+/// The size at which no more bundles are added to a response to the operator.
 const ANSWER_BYTES: usize = 128 << 10;
-/// The operator hands a refused bundle over again in every poll.
+/// The minimum interval between log entries about the operator's rejected bundles, which it resubmits at every poll.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
-/// The refusals logged of one call, in which the operator's own bundles come first.
+/// The maximum number of rejected bundles that are logged for one call. The operator's own bundles come first.
 const LOGGED_MAX: usize = 8;
 
-/// The bundles of this node. They are in memory only: operator and peers hand them over again after a restart.
+/// The signed bundles of agencies' public facts that this node relays. They are kept only in memory; the operator and
+/// the peers supply them again after a restart.
 #[derive(Debug)]
 pub struct Bundles {
     relay: Mutex<Relay>,
@@ -46,7 +48,8 @@ impl Certifier for Bundles {
 }
 
 impl Bundles {
-    /// Also returns the task that feeds it, which belongs on the clients' threads: peers choose how much work it has.
+    /// Creates the bundle relay, and the task that passes network events and ticks to it. Spawn that task on the
+    /// clients' runtime, because peers control how much work it does.
     pub(crate) fn connect(
         network: &NetworkHandle,
         suite: Arc<dyn Suite>,
@@ -61,7 +64,8 @@ impl Bundles {
         (Arc::clone(&bundles), bundles.feed(stop))
     }
 
-    /// Takes the operator's bundles, and returns those that it does not know.
+    /// Stores the bundles that the operator has `given`, and returns held bundles whose digests are not in `known`, up
+    /// to a size limit.
     pub(crate) fn exchange(&self, given: Vec<SignedBundle>, known: &BTreeSet<B256>) -> BundleExchange {
         let refused = given.into_iter().filter_map(|it| {
             let bundle = Bundle {
@@ -152,12 +156,13 @@ impl Bundles {
         let mut relay = self.relay.lock();
         relay.retain_peers(|peer| self.network.identity_of(peer).is_some());
         for (peer, message) in relay.tick(now.as_millis() as u64) {
-            // The next list repairs a loss.
+            // A lost message is made up for by the next periodic list of bundles.
             let _ = self.network.send_bundles(&peer, message.0);
         }
     }
 
-    /// No refusal cuts the peer off: an honest one may trust another chain certificate, or have another clock.
+    /// Handles a peer's bundle message. A rejected bundle is only logged, because an honest peer may trust another root
+    /// certificate or have a different clock.
     fn receive(&self, frame: &Inbound) {
         let Some(identity) = self.network.identity_of(&frame.peer) else {
             return;

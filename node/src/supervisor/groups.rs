@@ -1,4 +1,5 @@
-//! The node's groups: those that run, and why others do not.
+//! The registry of the node's groups. A group is running, opening in the background, failed, or inactive (stopped or
+//! removed by an administrator).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -19,7 +20,7 @@ use crate::supervisor::lifecycle::RequestedState;
 use crate::supervisor::startup_tasks::StartupTasks;
 use crate::supervisor::stores::Stores;
 
-/// A group that fails to open is kept with its reason while the others run. Groups can be added and stopped at run time.
+/// All groups of the node, with their states. A group that fails to open is kept with its reason while the others run.
 #[derive(Debug, Default)]
 pub struct Groups {
     state: RwLock<State>,
@@ -35,7 +36,8 @@ struct State {
     running: BTreeMap<GroupId, Arc<Group>>,
     failed: BTreeMap<GroupId, HaltReason>,
     inactive: BTreeMap<GroupId, RequestedState>,
-    /// Closed to be opened on the ledger from a snapshot. That is no failure, for which the operator would restart the node.
+    /// The groups that have downloaded a snapshot and are being reopened on it. They are not listed as failed, because
+    /// the operator would then restart the node.
     joined: BTreeSet<GroupId>,
     stopped: bool,
 }
@@ -70,12 +72,12 @@ impl Groups {
         state.inactive.insert(id, requested);
     }
 
-    /// Ends a group's stop before it runs, for one that opens its store.
+    /// Clears a group's stopped or removed state before it runs, for a group that opens in the background.
     pub(crate) fn activate(&self, id: GroupId) {
         self.state.write().inactive.remove(&id);
     }
 
-    /// The groups that an administrator has stopped or removed.
+    /// Returns the groups that an administrator has stopped or removed.
     pub(crate) fn inactive(&self) -> BTreeMap<GroupId, RequestedState> {
         self.state.read().inactive.clone()
     }
@@ -90,14 +92,14 @@ impl Groups {
         before != Some(failure)
     }
 
-    /// Takes out a group that has joined from a snapshot. The caller must still stop it, and start it again.
+    /// Marks a running group as being reopened on a downloaded snapshot. The caller must stop it and start it again.
     pub(crate) fn joined(&self, id: GroupId) {
         let mut state = self.state.write();
         state.running.remove(&id);
         state.joined.insert(id);
     }
 
-    /// The groups that are opening, each with a sentence on how far it is.
+    /// Returns the groups that are still opening, each with a description of its progress.
     pub(crate) fn opening(&self) -> BTreeMap<GroupId, String> {
         let joined = self.state.read().joined.clone().into_iter();
         let joined = joined.map(|id| (id, format!("group {id} opens its ledger from a snapshot")));
@@ -106,13 +108,13 @@ impl Groups {
         joined.chain(said).collect()
     }
 
-    /// Cancels a group's opening and forgets its store.
+    /// Cancels a group's background opening, and stops monitoring its external database.
     pub(crate) fn close(&self, id: GroupId) {
         self.startup_tasks.cancel(id);
         self.stores.close(id);
     }
 
-    /// The groups whose ledger another process holds.
+    /// Returns the groups that failed to open because another process has locked their ledger.
     pub(crate) fn locked(&self) -> Vec<GroupId> {
         let state = self.state.read();
         let locked = state
@@ -131,38 +133,39 @@ impl Groups {
         has_failed
     }
 
-    /// A running group.
+    /// Returns the group with this id, if it is running.
     pub fn get(&self, id: GroupId) -> Option<Arc<Group>> {
         self.state.read().running.get(&id).cloned()
     }
 
-    /// Why a group does not run.
+    /// Returns why a group has failed, or its progress if it is still opening. Otherwise returns `None`.
     pub fn failure(&self, id: GroupId) -> Option<String> {
         let failure = self.state.read().failed.get(&id).map(ToString::to_string);
         failure.or_else(|| self.opening().remove(&id))
     }
 
-    /// Every group that does not run, with its reason.
+    /// Returns the groups that failed to start or were closed after a fault, each with the reason.
     pub fn failures(&self) -> BTreeMap<GroupId, HaltReason> {
         self.state.read().failed.clone()
     }
 
-    /// The running groups, ascending.
+    /// Returns the running groups, in order of their ids.
     pub fn running(&self) -> Vec<Arc<Group>> {
         self.state.read().running.values().cloned().collect()
     }
 
-    /// The lowest running group.
+    /// Returns the lowest id among the running groups, if any.
     pub fn lowest(&self) -> Option<GroupId> {
         self.state.read().running.keys().next().copied()
     }
 
-    /// The running groups, as announced to peers.
+    /// Returns the id and genesis block hash of each running group, to announce to peers.
     pub fn served(&self) -> Vec<ServedGroup> {
         self.running().iter().map(|group| group.served()).collect()
     }
 
-    /// Whether every group of the node is ready, and the node is a member of one if it runs any; else why not.
+    /// Checks that all groups are ready and, if any is running, that the node is a member of at least one. The error
+    /// gives the reason.
     pub fn readiness(&self) -> anyhow::Result<()> {
         self.readiness_among(|_| true)?;
         let running = self.running();
@@ -172,7 +175,8 @@ impl Groups {
             .map_or(Ok(()), |group| group.membership())
     }
 
-    /// Checks the groups that `counts` selects and returns the first error. Membership is not required.
+    /// Checks the readiness of the groups that `counts` selects, and returns the first error. Membership is not
+    /// required.
     pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> anyhow::Result<()> {
         if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
             bail!(why.message);
@@ -196,7 +200,7 @@ impl Groups {
         }
     }
 
-    /// Whether one group is ready.
+    /// Checks that one group is running and ready, and that the node is a member. The error gives the reason.
     pub fn readiness_of(&self, id: GroupId) -> anyhow::Result<()> {
         match (self.get(id), self.failure(id)) {
             (Some(group), _) => group.membership().and_then(|()| group.readiness()),
@@ -238,8 +242,10 @@ impl Groups {
         });
     }
 
-    /// Stops every group and closes its ledger; none is added after. Left to the task that drops the last reference, RocksDB would close
-    /// while the exit of the process destroys its globals, which aborts.
+    /// Stops all groups, closes their ledgers and prevents new groups from being added.
+    ///
+    /// The ledgers must be closed here. If another task dropped the last reference, RocksDB could close while process
+    /// exit destroys its global state, which aborts.
     pub fn stop(&self) {
         self.state.write().stopped = true;
         self.startup_tasks.stop(|| self.stores.stop());
@@ -255,7 +261,7 @@ impl Groups {
     }
 }
 
-/// The status text of a group that an administrator has stopped or removed.
+/// Returns the status message for a group that an administrator has stopped or removed.
 pub(crate) fn describe_inactive(id: GroupId, requested: RequestedState) -> String {
     match requested {
         RequestedState::Deleted => format!("group {id} was removed; recoverGroup and startGroup bring it back"),
@@ -263,7 +269,7 @@ pub(crate) fn describe_inactive(id: GroupId, requested: RequestedState) -> Strin
     }
 }
 
-/// The peers that have been reported to each group. A restarted group begins with none.
+/// For each group, the peers that it has been notified of as connected. A restarted group begins with none.
 #[derive(Default)]
 struct ReportedPeers(BTreeMap<GroupId, (Weak<Group>, Vec<althing_types::NodeId>)>);
 
@@ -277,7 +283,8 @@ impl ReportedPeers {
         notified
     }
 
-    /// Reports the changes in each group's peers. A peer counts if it serves the same block 0.
+    /// Notifies each group of the peers that have connected or disconnected. A peer counts only if it has the same
+    /// block 0.
     fn refresh(&mut self, groups: &Groups, network: &NetworkHandle) {
         for group in groups.running() {
             let now = network.peers_of(group.id());
@@ -292,7 +299,8 @@ impl ReportedPeers {
         }
     }
 
-    /// A replaced connection is reported as down and then up, so that the peer is sent this node's status again.
+    /// Notifies the groups that `peer` has disconnected, even if it has already reconnected. They then see it connect
+    /// again, and resend their status.
     fn down(&mut self, groups: &Groups, peer: &althing_types::NodeId) {
         for group in groups.running() {
             let notified = self.notified(&group);

@@ -34,7 +34,7 @@ use crate::supervisor::groups::Groups;
 use crate::supervisor::lifecycle::{RequestedState, StateFile};
 use crate::supervisor::startup_tasks::Preparation;
 
-/// Starts groups with the resources that they share.
+/// Opens, starts and reopens the node's groups, and holds the resources that they share.
 pub(crate) struct Supervisor {
     pub(crate) files: NodeFiles,
     pub(crate) config: NodeConfig,
@@ -46,7 +46,7 @@ pub(crate) struct Supervisor {
     pub(crate) disk_key: Arc<DiskKey>,
     pub(crate) metrics: NodeMetrics,
     pub(crate) groups: Arc<Groups>,
-    /// Runs the tasks of groups, also of one that a client starts from its own threads.
+    /// The node's main runtime. Groups start in it, even when the request arrives on the clients' runtime.
     pub(crate) runtime: tokio::runtime::Handle,
     /// Serialises changes to the set of running groups.
     pub(crate) change_lock: Mutex<()>,
@@ -61,11 +61,11 @@ impl std::fmt::Debug for Supervisor {
 }
 
 impl Supervisor {
-    /// Opens and starts these groups. A failure raises an alarm for that group only (spec/ledger.md 6).
-    /// All are opened before any starts, so that no group seals while another's ledger is being checked. Blocks on the disk.
-    /// A group with a store, a restore or a migration opens and starts in the background.
+    /// Opens and starts these groups, skipping any that are running or that an administrator has stopped or removed. It
+    /// blocks on disk I/O. A failure raises an alarm for that group only (spec/ledger.md 6).
     ///
-    /// Groups that are running, or that an administrator stopped or removed, are left alone.
+    /// All groups are opened before any starts, so that none produces blocks while another's ledger is being checked. A
+    /// group that needs an external database, a restore or a migration opens and starts in the background instead.
     pub(crate) fn start(self: &Arc<Self>, groups: impl IntoIterator<Item = GroupId>) {
         let _guard = self.change_lock();
         let mut opened = Vec::new();
@@ -115,8 +115,8 @@ impl Supervisor {
         self.start([id]);
     }
 
-    /// Opens and starts one group, regardless of its requested state. The caller holds `change_lock`. A failure is returned to the caller
-    /// and raises no alarm, unless it is that of a store, which opens later.
+    /// Opens and starts one group, even if an administrator has stopped it. The caller must hold `change_lock`. A
+    /// failure is returned without raising an alarm, unless it occurs later in a background opening.
     pub(crate) fn start_one(self: &Arc<Self>, id: GroupId) -> anyhow::Result<()> {
         if self.groups.startup_tasks.is_opening(id) {
             bail!("group {id} is still busy with opening its ledger; try again");
@@ -130,7 +130,8 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Marks a group as inactive. The caller holds `change_lock` and must still stop the group.
+    /// Marks a group as stopped or removed, and stops announcing it to peers. The caller must hold `change_lock`, and
+    /// must still stop the group's threads.
     pub(crate) fn retire(&self, id: GroupId, requested: RequestedState) {
         self.groups.deactivate(id, requested);
         self.metrics.group(id).halted(false);
@@ -147,22 +148,22 @@ impl Supervisor {
         has_failed
     }
 
-    /// Blocks until no other thread is starting or stopping groups.
+    /// Acquires the lock that serialises the starting and stopping of groups.
     pub(crate) fn change_lock(&self) -> MutexGuard<'_, ()> {
         self.change_lock.lock()
     }
 
-    /// The record of the state that an administrator requested for a group.
+    /// Returns the file that records whether an administrator has stopped or removed a group.
     pub(crate) fn record(&self, id: GroupId) -> StateFile {
         StateFile::of(&self.data(id))
     }
 
-    /// The folder of a group's data.
+    /// Returns the folder with a group's ledger and vote log.
     pub(crate) fn data(&self, id: GroupId) -> PathBuf {
         self.files.group_data(&self.config, id)
     }
 
-    /// `group.N.genesis`.
+    /// Returns the path of a group's `group.N.genesis`.
     pub(crate) fn genesis_file(&self, id: GroupId) -> PathBuf {
         self.files.group_paths(&self.config, id).0
     }
@@ -201,7 +202,8 @@ impl Supervisor {
         self.groups.served_by_network();
     }
 
-    /// None for a group that opens in the background: with a store, from its backups, or with a migration.
+    /// Opens a group's ledger without starting it. Returns `None` if the group instead opens and starts in the
+    /// background, because it needs an external database, a restore or a migration.
     fn open(self: &Arc<Self>, id: GroupId) -> anyhow::Result<Option<OpenReplica>> {
         let mut spec = self.files.group_spec(&self.config, id, self.own, &*self.suite)?;
         let env = Environment {
@@ -248,7 +250,7 @@ impl Supervisor {
         }
     }
 
-    /// Opens a group whose ledger may first have to come from its backups or its store.
+    /// Opens a group, first rebuilding its ledger from its backups or its external database if necessary.
     fn join_and_open(
         &self,
         spec: GroupSpec,
@@ -265,7 +267,8 @@ impl Supervisor {
         Ok(OpenReplica::open(spec, env)?)
     }
 
-    /// A migration may take hours, in which the node must answer its probes and run its other groups.
+    /// Migrates a group's ledger to `format` on a background thread, and then starts the group. This may take hours,
+    /// during which the node must answer probes and run its other groups.
     fn migrate(self: &Arc<Self>, group: OpenReplica, format: u32) -> anyhow::Result<()> {
         let id = group.id();
         let supervisor = Arc::clone(self);
@@ -278,7 +281,8 @@ impl Supervisor {
         opening.with_context(|| format!("group {id}: its threads cannot be started"))
     }
 
-    /// The end of an opening in the background.
+    /// Completes a background opening: runs any due migration and starts the group, or records its failure. The group
+    /// is not started if the opening was cancelled.
     fn finish_opening(&self, id: GroupId, opened: anyhow::Result<OpenReplica>, preparation: &Preparation) {
         let opened = opened.and_then(|group| {
             group.migrate(|format, steps| {

@@ -1,4 +1,5 @@
-//! The threads on which groups open whose start may be long: those with a store, a restore or a migration.
+//! The background threads for groups that may take long to open, because they need an external database, a restore or a
+//! migration.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,11 +10,11 @@ use althing_types::GroupId;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-/// The work of a group's opening thread, as its status sees it.
+/// The cancellation token and progress message of a group that is opening in the background.
 #[derive(Debug)]
 pub(crate) struct Preparation {
     pub(crate) stop: CancellationToken,
-    /// None while a store's monitor tells it.
+    /// A description of the progress, or `None` if the external database's monitor reports it instead.
     how_far: Mutex<Option<String>>,
 }
 
@@ -23,12 +24,13 @@ impl Preparation {
     }
 }
 
+/// The threads of the groups that are opening in the background.
 #[derive(Debug, Default)]
 pub(crate) struct StartupTasks(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// Without the cancelled ones.
+    /// The progress and cancellation token of each group's background opening. Cancelled openings are removed.
     preparations: BTreeMap<GroupId, Arc<Preparation>>,
     threads: BTreeMap<GroupId, JoinHandle<()>>,
     is_stopped: bool,
@@ -41,7 +43,8 @@ impl State {
 }
 
 impl StartupTasks {
-    /// Runs `work` on a thread of its own, unless the node is stopping.
+    /// Runs `work`, which opens the group `id`, on a new thread, unless the node is stopping. `how_far` is the initial
+    /// progress message.
     pub(crate) fn begin(
         &self,
         id: GroupId,
@@ -62,12 +65,13 @@ impl StartupTasks {
         Ok(())
     }
 
-    /// Also true while a cancelled opening still holds the group's disk.
+    /// Returns whether a thread is still opening this group. This includes a cancelled thread, which may still hold the
+    /// group's files.
     pub(crate) fn is_opening(&self, id: GroupId) -> bool {
         self.0.lock().is_opening(id)
     }
 
-    /// The groups that are opening, each with its last sentence.
+    /// Returns the groups that are opening in the background, each with its latest progress message, if any.
     pub(crate) fn said(&self) -> Vec<(GroupId, Option<String>)> {
         let state = self.0.lock();
         let running = state.preparations.iter().filter(|(id, _)| state.is_opening(**id));
@@ -80,11 +84,12 @@ impl StartupTasks {
         }
     }
 
-    /// Cancels all, and joins their threads, which hold their disks. `wake` must end whatever else they wait for.
+    /// Cancels all background openings, and waits for their threads to release the groups' files. `wake` must interrupt
+    /// anything else that they wait for.
     pub(crate) fn stop(&self, wake: impl FnOnce()) {
         let mut state = self.0.lock();
         state.is_stopped = true;
-        // First, so that an opening that fails by `wake` raises no alarm.
+        // Cancel first, so that an opening which `wake` makes fail raises no alarm.
         state.preparations.values().for_each(|it| it.stop.cancel());
         let threads = std::mem::take(&mut state.threads);
         drop(state);

@@ -1,4 +1,5 @@
-//! The monitors of the stores of the node's groups, which tell their state and end their waiting.
+//! Keeps a monitor for each group's external database. A monitor reports the database's state, and can interrupt a
+//! group that is waiting for it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,15 +11,16 @@ use parking_lot::Mutex;
 
 use crate::metrics::store::StoreMetrics;
 
+/// The monitors and metrics of the groups' external databases.
 #[derive(Debug, Default)]
 pub(crate) struct Stores {
-    /// Of the groups that run, have failed or are opening.
+    /// The database monitor of each group that is running, opening or has failed.
     monitors: Mutex<BTreeMap<GroupId, Arc<Monitor>>>,
     pub(crate) metrics: StoreMetrics,
 }
 
 impl Stores {
-    /// The monitor for a new opening of the group's store.
+    /// Creates the monitor for a new attempt to open a group's external database, replacing any earlier one.
     pub(crate) fn watch(&self, id: GroupId, engine: &str) -> Arc<Monitor> {
         let mut monitors = self.monitors.lock();
         let before = monitors.get(&id).map(Arc::as_ref);
@@ -27,7 +29,7 @@ impl Stores {
         monitor
     }
 
-    /// A sentence for a group that is opening.
+    /// Returns a progress message for a group that is opening its external database, or `None` if it has no monitor.
     pub(crate) fn how_far(&self, id: GroupId) -> Option<String> {
         let status = self.monitors.lock().get(&id)?.status();
         Some(
@@ -42,14 +44,14 @@ impl Stores {
         self.monitors.lock().iter().map(|(id, it)| (*id, it.status())).collect()
     }
 
-    /// Ends a group's waiting, and forgets its store.
+    /// Interrupts a group's waits for its external database, and removes its monitor.
     pub(crate) fn close(&self, id: GroupId) {
         if let Some(monitor) = self.monitors.lock().remove(&id) {
             monitor.stop();
         }
     }
 
-    /// Ends the waiting of all groups at once.
+    /// Interrupts the waits of all groups for their external databases.
     pub(crate) fn stop(&self) {
         self.monitors.lock().values().for_each(|monitor| monitor.stop());
     }

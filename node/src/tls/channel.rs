@@ -1,8 +1,9 @@
-//! TLS of the channel: that of [`crate::tls::rpc`] with a required client certificate, fitted to FISCO's SDKs (ADR 0072).
+//! TLS for the channel, the port of FISCO's SDKs (ADR 0072). It builds on [`crate::tls::rpc`], requires a client
+//! certificate, and selects the curve and certificate that each SDK supports:
 //!
 //! | client | key exchange | certificate |
 //! | --- | --- | --- |
-//! | java-sdk, web3sdk | its first choice but X25519 | `channel_cert` |
+//! | java-sdk, web3sdk | its first choice other than X25519 | `channel_cert` |
 //! | Python and Node.js SDKs, Caliper | secp256k1 | `channel_secp256k1_cert` |
 
 use std::path::Path;
@@ -25,7 +26,8 @@ use crate::files::NodeFiles;
 use crate::tls::rpc::{Port, RpcListenerTls, RpcTlsError, certificates, content};
 use crate::tls::secp256k1::{HandshakeKey, KeyExchange, KeyPair};
 
-/// Loads the channel's TLS. None if `config.ini` names no certificate for it and the node's own does not serve, as in the SM edition.
+/// Loads the TLS settings of the channel port. Returns `None`, which disables the port, if no files are configured for
+/// it and the node's own certificate is unsuitable, as in the SM edition.
 pub(crate) fn load(
     files: &NodeFiles,
     config: &NodeConfig,
@@ -54,7 +56,7 @@ pub(crate) fn load(
     }
 }
 
-/// The files that `config.ini` names, else the node's own.
+/// Returns the paths of the channel's TLS files. Any that `config.ini` does not set default to the node's own.
 fn names(config: &NodeConfig) -> RpcTls {
     let named = &config.rpc.channel_tls;
     let own = &config.security;
@@ -72,7 +74,7 @@ fn names(config: &NodeConfig) -> RpcTls {
 
 #[derive(Debug)]
 struct ChannelPort {
-    /// The files of the second certificate and of its key.
+    /// The paths of the secp256k1 certificate and its key, if configured.
     secp256k1: Option<(String, String)>,
     refusals: Refusals,
 }
@@ -81,7 +83,8 @@ impl Port for ChannelPort {
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     fn provider(&self) -> CryptoProvider {
         CryptoProvider {
-            // rustls takes the client's first choice. java-sdk up to 2.9.3 lists X25519 first and cannot do it.
+            // rustls takes the client's first choice. FISCO's Java SDK up to 2.9.3 offers X25519 first but cannot
+            // complete it, so it is left out.
             kx_groups: vec![kx_group::SECP256R1, kx_group::SECP384R1, &KeyExchange],
             ..ring::default_provider()
         }
@@ -133,7 +136,8 @@ fn certified(files: &NodeFiles, certificate: &str, key: &str) -> Result<Certifie
     Ok(certified)
 }
 
-/// In TLS 1.2 a client refuses a certificate over a curve that it has not offered for the key exchange.
+/// Selects the server certificate by the curves that the client offers. A TLS 1.2 client rejects a certificate on a
+/// curve that it has not offered.
 #[derive(Debug)]
 struct ByCurve {
     usual: Arc<dyn ResolvesServerCert>,
@@ -144,7 +148,7 @@ struct ByCurve {
 impl ResolvesServerCert for ByCurve {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let offers = |group| hello.named_groups().unwrap_or_default().contains(&group);
-        // The version is not told here, but every client of TLS 1.3 must offer this suite.
+        // rustls does not expose the TLS version here, but every TLS 1.3 client must offer this suite.
         let has_tls13 = hello.cipher_suites().contains(&CipherSuite::TLS13_AES_128_GCM_SHA256);
         if has_tls13 || offers(NamedGroup::secp256r1) || !offers(KeyExchange.name()) {
             return self.usual.resolve(hello);

@@ -1,4 +1,4 @@
-//! The TLS configuration for servers that a Secret names: S3 and Vault.
+//! The TLS client configuration for connections to S3 and Vault.
 
 use althing_client::tls;
 use anyhow::ensure;
@@ -6,8 +6,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 
-/// Builds a configuration that trusts the certificate authorities in `pem`, or the system's if `pem` is empty. Fails if
-/// it is other text. `entry` is the name of the Secret's entry, for the error message.
+/// Builds a TLS client configuration that trusts the CAs in `pem`, or the system's if `pem` is empty. Fails if `pem`
+/// has text but no certificate; `entry` names its file in that error.
 pub(crate) fn trusting(entry: &str, pem: &str) -> anyhow::Result<ClientConfig> {
     if pem.is_empty() {
         return Ok(tls::config(tls::system_roots(), None)?);

@@ -1,6 +1,8 @@
-//! TLS of the RPC listener, with its own certificate, support for TLS 1.2 and optional client certificates. It is separate from peer TLS
-//! and uses standard algorithms in both editions (spec/ledger.md 6). All of it reloads, and the peer blacklist also applies to clients.
-//! The channel uses it too, as another [`Port`].
+//! TLS for the client ports, with support for TLS 1.2 and optional client certificates. The JSON-RPC and channel ports
+//! share this code, and differ in their [`Port`].
+//!
+//! It is independent of the TLS between peers, and uses standard algorithms even in the SM edition (spec/ledger.md 6).
+//! All files are reloaded without a restart, and the peer blacklist also applies to clients.
 
 use std::sync::Arc;
 
@@ -38,24 +40,28 @@ pub(crate) enum RpcTlsError {
     },
 }
 
-/// The ways in which listeners differ. The defaults are those of JSON-RPC.
+/// The TLS behaviour that differs between the JSON-RPC port and the channel port. The default methods are those for
+/// JSON-RPC.
 pub(crate) trait Port: std::fmt::Debug + Send + Sync {
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     fn provider(&self) -> CryptoProvider {
         rustls::crypto::ring::default_provider()
     }
 
-    /// `check_cert_issuer`, whose default depends on the port.
+    /// Returns whether this port refuses client certificates from other agencies (`check_cert_issuer`, whose default
+    /// depends on the port).
     fn checks_issuer(&self, config: &NodeConfig) -> bool {
         config.security.checks_issuer_on_http()
     }
 
-    /// Reads the port's second certificate and its key, if it has them.
+    /// Reads the port's alternative certificate and key, if it has any. The channel uses one for clients that support
+    /// only secp256k1.
     fn second_pair(&self, _: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {
         Ok(None)
     }
 
-    /// Chooses the certificate that a client is shown.
+    /// Returns the resolver that selects the server certificate for each client, given the usual and the alternative
+    /// one.
     fn resolver(
         &self,
         usual: Arc<dyn ResolvesServerCert>,
@@ -70,13 +76,14 @@ pub(crate) trait Port: std::fmt::Debug + Send + Sync {
     }
 }
 
-/// The port of HTTP and WebSocket.
+/// The TLS behaviour of the port for JSON-RPC over HTTP and WebSocket.
 #[derive(Debug)]
 pub(crate) struct JsonRpc;
 
 impl Port for JsonRpc {}
 
-/// The node's side of a listener. Each part is replaced by itself, and only by a usable one.
+/// The server certificates and keys of a listener, and the node's own certificate. A reload replaces each
+/// independently, and only with a valid one.
 #[derive(Debug)]
 struct Shown {
     usual: Arc<CertifiedKey>,
@@ -85,7 +92,7 @@ struct Shown {
     own: Vec<CertificateDer<'static>>,
 }
 
-/// Identifies clients from one snapshot of the node's files.
+/// Verifies client certificates against the CAs and the blacklist that were last loaded.
 #[derive(Debug)]
 struct ClientPolicy {
     roots: TrustSet,
@@ -95,7 +102,7 @@ struct ClientPolicy {
     /// The issuer chain of this node's certificates. A renewal keeps the agency's key, so a client that presents an older agency
     /// certificate also verifies under the newer one. Removing an old chain certificate therefore ends no session.
     own_chain: Vec<CertificateDer<'static>>,
-    /// `check_cert_issuer`, as it applies to this listener.
+    /// Whether clients with certificates from other agencies are refused (`check_cert_issuer`).
     own_agency_only: bool,
 }
 
@@ -104,7 +111,8 @@ impl ClientPolicy {
         let verify = |parts: &[&[CertificateDer<'_>]]| {
             verify_client(&parts.concat(), &self.roots, &self.blacklist, unix_seconds)
         };
-        // Of two issuers with one name only the first is tried.
+        // Of two issuers with the same name, only the first is tried, so a failure is retried with the node's chain
+        // first.
         let (leaf, above) = chain.split_at(chain.len().min(1));
         let identity = verify(&[chain, &self.own_chain]).or_else(|refusal| match refusal.reason {
             RefusalReason::ForeignChain | RefusalReason::Expired | RefusalReason::NotYetValid => {
@@ -129,7 +137,7 @@ impl ClientPolicy {
     }
 }
 
-/// The configuration built from one snapshot of the files.
+/// A listener's TLS configuration and client policy, as built from one reading of the files.
 #[derive(Debug)]
 struct LoadedTls {
     config: Arc<ServerConfig>,
@@ -137,17 +145,17 @@ struct LoadedTls {
     shown: Shown,
 }
 
-/// The listener's last valid TLS configuration.
+/// A client port's reloadable TLS configuration. It always holds the last valid one.
 #[derive(Debug)]
 pub(crate) struct RpcListenerTls {
     current: ArcSwap<LoadedTls>,
-    /// The listener keeps the paths that it started with; only their contents and the lists are reloaded.
+    /// The paths of the TLS files, which are fixed at start-up. Only their contents and the access lists are reloaded.
     names: RpcTls,
     port: Arc<dyn Port>,
 }
 
 impl RpcListenerTls {
-    /// Reads the files that the configuration names.
+    /// Builds a listener's TLS configuration from the files in `names`. Fails if one is unreadable or invalid.
     pub(crate) fn load(
         files: &NodeFiles,
         config: &NodeConfig,
@@ -163,8 +171,11 @@ impl RpcListenerTls {
         Ok(Self { current, names, port })
     }
 
-    /// Returns the faults. An unusable certificate or key leaves its pair as it was, and holds back no revocation. The same goes for the
-    /// node's own certificate unless the network has accepted it. Any other fault keeps the whole configuration.
+    /// Reloads the TLS files and the blacklist, and returns any errors.
+    ///
+    /// If a certificate or key is invalid, its old pair stays in use and the rest is still applied, so that revocations
+    /// are not delayed. The node's own certificate is replaced only if the peer network has accepted it
+    /// (`is_own_accepted`). Any other error keeps the whole old configuration.
     pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, is_own_accepted: bool) -> Vec<RpcTlsError> {
         let current = self.current.load_full();
         let old = &current.shown;
@@ -187,7 +198,7 @@ impl RpcListenerTls {
         faults
     }
 
-    /// The last second (since 1970) of the listener's certificate that ends first.
+    /// Returns the earliest expiry time among the listener's certificates, in seconds since 1970.
     pub(crate) fn not_after(&self) -> u64 {
         let current = self.current.load();
         let pairs = current.shown.second.iter().chain([&current.shown.usual]);
@@ -235,7 +246,8 @@ impl ListenerTls for RpcListenerTls {
 }
 
 impl LoadedTls {
-    /// Reads whom the listener trusts and refuses.
+    /// Reads the client CAs and the blacklist, and builds a TLS configuration that presents the certificates in
+    /// `shown`.
     fn load(
         files: &NodeFiles,
         node: &NodeConfig,
@@ -274,8 +286,11 @@ impl LoadedTls {
 }
 
 impl Shown {
-    /// The node's agency is the issuer of its listener certificate or its peer certificate, whichever verify under the clients' roots. In
-    /// the SM edition that is the listener certificate. If a third party issues the listener certificate, it is the peer certificate.
+    /// Builds the policy for verifying clients, which includes identifying the node's own agency.
+    ///
+    /// That agency is the issuer of the listener's certificate or of the peer certificate, whichever verify under
+    /// `client_ca`. In the SM edition this is the listener's certificate. If a third party issued that one, it is the
+    /// peer certificate.
     fn policy(
         &self,
         client_ca: &PemText,
@@ -308,7 +323,8 @@ impl Shown {
     }
 }
 
-/// [`ClientPolicy`] checks the chain and the lists; rustls checks the handshake signature.
+/// The rustls verifier for client certificates. [`ClientPolicy`] checks the chain and the blacklist, and rustls' own
+/// verifier checks the handshake signature.
 #[derive(Debug)]
 struct ClientVerifier {
     policy: Arc<ClientPolicy>,
@@ -389,7 +405,7 @@ impl ClientCertVerifier for ClientVerifier {
     }
 }
 
-/// The TLS alert that best matches the reason.
+/// Returns the rustls error, and thus the TLS alert, that best matches the reason for refusing a certificate.
 const fn alert(reason: RefusalReason) -> CertificateError {
     match reason {
         RefusalReason::Expired => CertificateError::Expired,

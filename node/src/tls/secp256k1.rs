@@ -11,21 +11,22 @@ use rustls::sign::{Signer, SigningKey};
 use rustls::{Error, NamedGroup, PeerMisbehaved, SignatureAlgorithm, SignatureScheme};
 use secp256k1::{Message, PublicKey, SecretKey, ecdh, ecdsa};
 
-/// The curve's number in TLS.
+/// The TLS named group number of secp256k1.
 const GROUP: u16 = 0x0016;
-/// In TLS 1.2 this number means ECDSA with SHA-256 on any curve.
+/// The signature scheme for secp256k1 keys. Despite its name, in TLS 1.2 this code means ECDSA with SHA-256 on any
+/// curve.
 const SCHEME: SignatureScheme = SignatureScheme::ECDSA_NISTP256_SHA256;
-/// A SubjectPublicKeyInfo of the curve has a fixed shape (RFC 5480): this, then the uncompressed point.
+/// The fixed DER prefix of a secp256k1 SubjectPublicKeyInfo (RFC 5480), which the uncompressed point follows.
 const INFO_HEAD: [u8; 23] = alloy_primitives::hex!("3056301006072a8648ce3d020106052b8104000a034200");
 
-/// A private key with its public point. Wiped when dropped, and never printed.
+/// A secp256k1 private key with its public point. The secret is erased on drop and never printed.
 pub(crate) struct KeyPair {
     secret: SecretKey,
     point: [u8; 65],
 }
 
 impl KeyPair {
-    /// None if the scalar is out of range.
+    /// Creates a key pair from a private scalar, or returns `None` if the scalar is out of range.
     pub(crate) fn of(scalar: &[u8; 32]) -> Option<Self> {
         let secret = SecretKey::from_secret_bytes(*scalar).ok()?;
         let point = PublicKey::from_secret_key(&secret).serialize_uncompressed();
@@ -45,7 +46,7 @@ impl fmt::Debug for KeyPair {
     }
 }
 
-/// Ephemeral Diffie-Hellman.
+/// Ephemeral elliptic-curve Diffie-Hellman on secp256k1, as a rustls key exchange group.
 #[derive(Debug)]
 pub(crate) struct KeyExchange;
 
@@ -80,7 +81,8 @@ impl ActiveKeyExchange for KeyPair {
     }
 }
 
-/// The key of a certificate. It is for TLS 1.2 only, because TLS 1.3 has no signatures on this curve.
+/// A certificate's secp256k1 key, which signs TLS handshakes. It works only in TLS 1.2, because TLS 1.3 has no
+/// signatures on this curve.
 #[derive(Clone, Debug)]
 pub(crate) struct HandshakeKey(pub(crate) Arc<KeyPair>);
 

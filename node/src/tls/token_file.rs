@@ -1,4 +1,4 @@
-//! The admin token on disk: the right to read the node's data folder is the right to administer it.
+//! Writes the admin token to the node's data folder. Anyone who can read it there can administer the node.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -8,7 +8,8 @@ use std::path::Path;
 use althing_rpc::AdminToken;
 use althing_types::config::ADMIN_TOKEN_FILE;
 
-/// Writes the token for the node's user alone. A node whose disk is full starts all the same, and cannot be administered.
+/// Writes the admin token to a file that only the node's user can read. A failure, such as a full disk, is only logged:
+/// the node still starts, but cannot be administered.
 pub(crate) fn publish(token: &AdminToken, data_folder: &Path) {
     let file = data_folder.join(ADMIN_TOKEN_FILE);
     if let Err(error) = fs::create_dir_all(data_folder).and_then(|()| replace(&file, token.expose())) {
@@ -19,7 +20,8 @@ pub(crate) fn publish(token: &AdminToken, data_folder: &Path) {
     }
 }
 
-/// Creates the file anew: an old one may have wider permissions, or be a link.
+/// Deletes `file` and creates it again with mode 0600. An existing file is not reused, because it may have wider
+/// permissions or be a link.
 fn replace(file: &Path, text: &str) -> io::Result<()> {
     match fs::remove_file(file) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

@@ -1,4 +1,5 @@
-//! `althing-node verify-store`: checks the stores of a node beside its running process. It claims nothing and writes only to a scratch folder.
+//! The subcommand `althing-node verify-store`. It rebuilds each ledger from its external database in a temporary
+//! folder, and compares the rows. It never writes to the database, so it can run while the node does.
 
 mod report;
 
@@ -36,7 +37,7 @@ pub(crate) struct Options {
     json: bool,
 }
 
-/// Prints a report, and returns whether all stores are intact.
+/// Verifies the external database of each selected group and prints a report. Returns whether all are intact.
 pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> {
     let config = files.config()?;
     let suite = crate::app::suite_of(config.chain.cryptography);
@@ -75,7 +76,7 @@ struct Node<'a> {
 }
 
 impl Node<'_> {
-    /// None for a group without a store.
+    /// Verifies one group's external database, or returns `None` if the group has none.
     fn verify(&self, group: GroupId, scratch: Option<&PathBuf>) -> anyhow::Result<Option<Verdict>> {
         let spec = self.files.group_spec(&self.config, group, self.own, &*self.suite)?;
         let connection = &spec.config.store.connection;

@@ -1,4 +1,4 @@
-//! The result of a check, for people and for scripts.
+//! Formats the result of verifying an external database, as text or JSON.
 
 use std::fmt::Write;
 
@@ -16,19 +16,20 @@ const REPAIR: &str = "Find out who wrote to the database. Then copy these rows f
 const REPAIR_VOTES: &str =
     "Raise spec.storage.restored: the node then drops its vote log, and abstains until it is safe.";
 
+/// The result of verifying one group's external database.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Report {
     group: u32,
     pub(super) intact: bool,
-    /// Why the store could not be checked.
+    /// The error that prevented the verification, if any.
     error: Option<String>,
-    /// Why a node would not take the store's ledger. Its rows are then not compared.
+    /// The reason why a node would reject the database's ledger, if any. Its rows are then not compared.
     refusal: Option<String>,
     height: u64,
     rows: u64,
     findings: Vec<Row>,
-    /// Whether further rows may be wrong.
+    /// Whether rows other than those in `findings` may be wrong too.
     partial: bool,
     advice: Option<&'static str>,
 }
@@ -36,7 +37,7 @@ pub(super) struct Report {
 #[derive(Debug, Serialize)]
 struct Row {
     column: &'static str,
-    /// Hexadecimal.
+    /// The key of the faulty row, in hex.
     key: String,
     why: &'static str,
 }

@@ -142,7 +142,7 @@ impl GroupLifecycles {
         Ok(format!("group {id} was made; startGroup starts it"))
     }
 
-    /// The response to creating a group that already exists; it states whether the genesis is the same.
+    /// Builds the response to a request to create a group that already exists. It lists any differences in the genesis.
     fn exists(&self, id: GroupId, asked: &Genesis) -> LifecycleAnswer {
         let supervisor = &self.supervisor;
         let found = match supervisor.groups.get(id) {
@@ -166,7 +166,7 @@ impl GroupLifecycles {
         LifecycleAnswer::new(LifecycleCode::Exists, format!("group {id} is there already, {what}"))
     }
 
-    /// Requires all other sealers to be connected, as FISCO does: a group of unconnected nodes could not begin.
+    /// Checks that all other sealers of a new group are connected, as FISCO does. The group could not start otherwise.
     fn all_connected(&self, genesis: &Genesis) -> Step<()> {
         let peers = self.supervisor.network.peers();
         let is_here = |node: &&NodeId| **node == self.supervisor.own || peers.iter().any(|peer| peer.node_id == **node);
@@ -268,7 +268,8 @@ fn internal(message: String) -> LifecycleAnswer {
     LifecycleAnswer::new(LifecycleCode::Internal, message)
 }
 
-/// Writes files that must not be there yet, all of them or none.
+/// Creates several new files, each given as its path, its text and the result code if it already exists. If one fails,
+/// removes those already written.
 fn write_all_new(files: &[(PathBuf, String, LifecycleCode)]) -> Step<()> {
     for (index, (path, text, exists)) in files.iter().enumerate() {
         write_new(path, text, *exists).inspect_err(|_| {
@@ -280,7 +281,7 @@ fn write_all_new(files: &[(PathBuf, String, LifecycleCode)]) -> Step<()> {
     Ok(())
 }
 
-/// Writes a file that must not be there yet, whole or not at all.
+/// Creates a new file atomically. Fails with the result code `exists` if the file already exists.
 fn write_new(path: &Path, text: &str, exists: LifecycleCode) -> Step<()> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let folder = path.parent().unwrap_or_else(|| Path::new("."));

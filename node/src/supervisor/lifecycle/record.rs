@@ -6,21 +6,21 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// The state that an administrator requested.
+/// The state that an administrator has requested for a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RequestedState {
     #[default]
     Running,
-    /// It does not run until it is started.
+    /// The group stays stopped until an administrator starts it.
     Stopped,
-    /// It was removed, and may be recovered.
+    /// The group was removed, which `recoverGroup` can undo.
     Deleted,
 }
 
 impl RequestedState {
     const ALL: [Self; 3] = [Self::Running, Self::Stopped, Self::Deleted];
 
-    /// The spelling in the file.
+    /// Returns the name of this state in the `.group_status` file.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Running => "RUNNING",
@@ -30,6 +30,7 @@ impl RequestedState {
     }
 }
 
+/// An error from reading or writing a group's `.group_status` file.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StateFileError {
     #[error("{file}: {source}")]
@@ -38,25 +39,26 @@ pub(crate) enum StateFileError {
     #[error("{file} says {found:?}; accepted is RUNNING, STOPPED or DELETED")]
     Content {
         file: PathBuf,
-        /// The file's contents.
+        /// The first 32 characters of the invalid file.
         found: String,
     },
 }
 
+/// The `.group_status` file, which records whether an administrator has stopped or removed a group.
 #[derive(Clone, Debug)]
 pub(crate) struct StateFile {
     file: PathBuf,
 }
 
 impl StateFile {
-    /// `data` is the group's data folder.
+    /// Returns the state file of the group whose data folder is `data`.
     pub(crate) fn of(data: &Path) -> Self {
         Self {
             file: data.join(".group_status"),
         }
     }
 
-    /// `None` if the file does not exist.
+    /// Reads the group's requested state, or returns `None` if the file does not exist.
     pub(crate) fn read(&self) -> Result<Option<RequestedState>, StateFileError> {
         let text = match fs::read_to_string(&self.file) {
             Ok(text) => text,
@@ -72,7 +74,7 @@ impl StateFile {
         })
     }
 
-    /// Replaces the file atomically and durably.
+    /// Writes the group's requested state, atomically and durably.
     pub(crate) fn write(&self, state: RequestedState) -> Result<(), StateFileError> {
         let line = format!("{}\n", state.as_str());
         crate::os::durable::replace(&self.file, line.as_bytes()).map_err(|source| self.io(source))

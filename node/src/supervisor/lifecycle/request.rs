@@ -12,15 +12,16 @@ use serde_json::Value;
 /// The number of characters of invalid input that an error quotes.
 const QUOTED_CHARS_MAX: usize = 64;
 
-/// The keys of a request.
+/// The keys that are accepted in the parameter object of `generateGroup`.
 const KEYS: [&str; 3] = ["timestamp", "sealers", "enable_free_storage"];
-/// How far the clock of the caller may be ahead.
+/// How far the timestamp of a requested genesis may be ahead of this node's clock, in seconds.
 const AHEAD_SECONDS_MAX: u64 = 60;
 
-/// Builds the genesis of the requested group.
+/// Builds a genesis from `asked`, the parameter object of a `generateGroup` request.
 ///
 /// # Errors
-/// One sentence that explains why the request is invalid.
+///
+/// Fails if a key is unknown, or the timestamp or the sealers are missing or invalid.
 pub(super) fn genesis(
     chain_id: u64,
     cryptography: Cryptography,
@@ -64,7 +65,7 @@ pub(super) fn not_ahead(genesis: Genesis, now_seconds: u64) -> anyhow::Result<Ge
     }
 }
 
-/// Milliseconds since 1970, as decimal text.
+/// Parses the `timestamp` of a `generateGroup` request: milliseconds since 1970, as a decimal string or a number.
 fn timestamp(asked: Option<&Value>) -> anyhow::Result<u64> {
     let accepted = "accepted are milliseconds since 1970 as decimal text, such as \"1767225600000\"";
     let asked = asked.ok_or_else(|| anyhow!("timestamp is missing; {accepted}"))?;

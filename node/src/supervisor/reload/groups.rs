@@ -1,4 +1,4 @@
-//! Groups whose files appear, change or go while the node runs.
+//! Reacts to group files that appear, change or disappear while the node runs.
 //!
 //! | files | group | effect |
 //! | --- | --- | --- |
@@ -23,13 +23,13 @@ use crate::files::{NodeFiles, read_checkpoint};
 use crate::group::Group;
 use crate::supervisor::Supervisor;
 
-/// The files of the groups as they were last seen.
+/// Detects changes to the groups' files by comparing their metadata between polls.
 #[derive(Debug, Default)]
 pub(super) struct GroupWatcher {
     seen: BTreeMap<GroupId, Stamps>,
     /// Groups whose missing genesis has been logged.
     gone: BTreeSet<GroupId>,
-    /// The last logged error of reading the folder.
+    /// The last logged error from reading the folder of group files, kept so that it is logged only once.
     unreadable: Option<String>,
 }
 
@@ -41,7 +41,8 @@ impl GroupWatcher {
         watcher
     }
 
-    /// Handles the changes in the folder since the last poll.
+    /// Refreshes the checkpoint files, and applies the changes to group files since the last poll. It also retries
+    /// groups whose ledger was locked.
     pub(super) fn poll(&mut self, supervisor: &Arc<Supervisor>) {
         let files = &supervisor.files;
         let config = &supervisor.config;

@@ -1,4 +1,5 @@
-//! Measures how fast the data folder grows, from which status and alert derive the days that the disk will last.
+//! Measures how fast the data folder grows. The status and an alert use this rate to estimate when the disk will be
+//! full.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -7,12 +8,14 @@ use std::time::{Duration, Instant};
 use crate::metrics::NodeMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(60);
-/// A day, so that the rate is the same by day and by night.
+/// The number of per-minute size samples that are kept. They cover a whole day, so that daily load cycles average out.
 const SAMPLES_MAX: usize = 24 * 60;
-/// In a shorter time the database's log, which comes and goes, would look like growth.
+/// The number of size samples up to which the growth rate is reported as 0. Over so short a time, the database's
+/// write-ahead log would look like growth.
 const SAMPLES_MIN: usize = 10;
 
-/// It sums the node's own files. Free space would also follow the other users of a disk.
+/// Samples the size of the data folder to estimate its growth. It adds up the node's own files, because free space also
+/// depends on other users of the disk.
 #[derive(Debug, Default)]
 pub(super) struct GrowthWatcher {
     samples: VecDeque<(Instant, u64)>,
@@ -33,7 +36,7 @@ impl GrowthWatcher {
         self.samples.push_back((at, bytes));
     }
 
-    /// Bytes a second.
+    /// Returns the growth rate in bytes per second, or 0 if there are too few samples.
     fn rate(&self) -> f64 {
         let Some((first, _)) = self.samples.front().filter(|_| self.samples.len() > SAMPLES_MIN) else {
             return 0.0;
@@ -43,7 +46,8 @@ impl GrowthWatcher {
     }
 }
 
-/// By least squares: pruning and the database's rewriting make the size a saw, whose two ends say little.
+/// Returns the slope of the least-squares line through `points`. Pruning and compaction make the folder's size a
+/// sawtooth, so the first and last samples alone would mislead.
 fn slope(points: &[(f64, f64)]) -> f64 {
     let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
     let x = mean(|point| point.0);
@@ -52,7 +56,8 @@ fn slope(points: &[(f64, f64)]) -> f64 {
     points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum::<f64>() / spread
 }
 
-/// Follows no links. Files that vanish meanwhile count as empty.
+/// Returns the total size of the files below `folder`, without following symbolic links. Files that disappear meanwhile
+/// count as empty.
 fn bytes_in(folder: &Path) -> u64 {
     let bytes = |entry: std::fs::DirEntry| match entry.metadata() {
         Ok(found) if found.is_dir() => bytes_in(&entry.path()),

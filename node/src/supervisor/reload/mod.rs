@@ -1,7 +1,10 @@
-//! Reloads certificates, lists, peers and groups without a restart. The files are polled every second, and changes are validated and
-//! applied. An invalid change has no effect and is logged once. The network and the two ports of clients each take what they can.
+//! Reloads certificates, access lists, peers and groups without a restart, and reopens groups after temporary faults.
 //!
-//! The files may be symbolic links that are swapped together, as in Kubernetes mounts. Each poll follows the links again.
+//! The files are polled every second. An invalid change has no effect and is logged once. The peer network and the two
+//! client ports are updated independently, so a fault in one does not hold back the others.
+//!
+//! The files may be symbolic links that are swapped together, as in Kubernetes mounts. Each poll follows the links
+//! again.
 //!
 //! ```text
 //! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener, channel
@@ -50,7 +53,7 @@ pub(crate) struct ReloadContext {
     pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
 }
 
-/// The files of a node as they were last seen.
+/// Polls the node's files, disk space and external databases, and applies what has changed.
 #[derive(Debug)]
 pub(crate) struct Watcher {
     files: NodeFiles,
@@ -60,7 +63,8 @@ pub(crate) struct Watcher {
     growth: GrowthWatcher,
     stores: StoreWatcher,
     has_left: bool,
-    /// The active `config.ini`, without the reloadable settings.
+    /// The settings last read from `config.ini`, without the reloadable ones. It is used to warn of changes that need a
+    /// restart.
     static_config: NodeConfig,
     failed: Gauge,
 }
@@ -86,7 +90,7 @@ impl Watcher {
         registry.register("althing_reload_failed", help, self.failed.clone());
     }
 
-    /// Watches until `stop`.
+    /// Spawns a task that polls for changes every second, until `stop` is cancelled.
     pub(crate) fn watch(mut self, reloaded: ReloadContext, stop: CancellationToken) {
         let reloaded = Arc::new(reloaded);
         tokio::spawn(async move {
@@ -116,7 +120,8 @@ impl Watcher {
         });
     }
 
-    /// Peers admit one process for each nodeID, so a replaced one that stays connected keeps its successor out.
+    /// Disconnects from all peers if another process has taken over all of this node's external databases. Peers admit
+    /// one process per nodeID, so staying connected would lock out the successor.
     fn leave_if_replaced(&mut self, supervisor: &Supervisor) {
         let stores = supervisor.groups.stores.statuses();
         let is_replaced = !stores.is_empty() && stores.values().all(|it| it.state == StoreState::Fenced);
@@ -164,7 +169,7 @@ impl Watcher {
             warn!("config.ini has changed settings that cannot be reloaded: they apply at the next restart");
             self.static_config = static_config;
         }
-        // A listener may show the node's own certificate, which the network has to accept first.
+        // A listener may present the node's own certificate, which the network has to accept first.
         let settings = self.files.network_settings(&config).map_err(anyhow::Error::new);
         let network = settings.and_then(|settings| Ok(to.network.reload(settings)?));
         let listeners = to.rpc_tls.iter().chain(&to.channel_tls);

@@ -1,4 +1,4 @@
-//! Groups that a lack of disk space or of file descriptors has halted, or kept from starting, are opened again.
+//! Reopens the groups that halted, or failed to start, for lack of disk space or file descriptors.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -8,12 +8,14 @@ use tracing::info;
 
 use crate::supervisor::Supervisor;
 
-/// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
+/// The free disk space required before a halted group is reopened. A halted group still serves reads, which a failed
+/// attempt would end.
 const FREE_BYTES_MIN: u64 = 1 << 20;
-/// Polls between two attempts. Opening may need more space than is free, and a quota may apply before the file system is full.
+/// The number of polls (seconds) between attempts to reopen a group. An attempt can fail despite free space, because
+/// opening needs more or a quota applies.
 const PAUSE_POLLS: u32 = 30;
 
-/// Counts the polls until the next attempt.
+/// Periodically retries the groups that ran out of disk space or file descriptors.
 #[derive(Debug, Default)]
 pub(super) struct SpaceWatcher {
     pause: u32,
@@ -37,7 +39,8 @@ impl SpaceWatcher {
     }
 }
 
-/// The folder itself may be missing for lack of space.
+/// Returns whether the file system of `folder` has at least `FREE_BYTES_MIN` free. It falls back to a parent, because
+/// the folder itself may not have been created for lack of space.
 fn has_free_space(folder: &Path) -> bool {
     let mut folders = folder.ancestors();
     let disk = folders.find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok());

@@ -8,7 +8,8 @@ use std::time::SystemTime;
 /// Inode, modification time and length, used to detect that a file has changed.
 type Stamp = (u64, Option<SystemTime>, u64);
 
-/// The stamps of some files, none for those that are not there. Links are followed: swapped ones lead to another inode.
+/// The inode, modification time and length of each watched file, or `None` if it is missing. Symbolic links are
+/// followed, so a swapped link shows as a new inode.
 pub(super) type Stamps = BTreeMap<PathBuf, Option<Stamp>>;
 
 pub(super) fn stamps(files: impl IntoIterator<Item = PathBuf>) -> Stamps {

@@ -1,4 +1,5 @@
-//! Halts the groups whose store has failed while they were idle, and opens groups again when their store is back or the data key has come.
+//! Halts idle groups whose external database has failed. Reopens groups when their database is back, or when the disk
+//! encryption key has become available.
 
 use std::sync::Arc;
 
@@ -7,9 +8,10 @@ use tracing::info;
 
 use crate::supervisor::Supervisor;
 
-/// Polls between two attempts.
+/// The number of polls (seconds) between attempts to reopen groups that wait for their database or the encryption key.
 const PAUSE_POLLS: u32 = 3;
 
+/// Halts groups whose external database has failed, and retries those that wait for a database or the encryption key.
 #[derive(Debug, Default)]
 pub(super) struct StoreWatcher {
     polls: u32,
@@ -28,7 +30,7 @@ impl StoreWatcher {
         let mut back = Vec::new();
         for group in supervisor.groups.running() {
             group.follow_store();
-            // Until then a halted group still answers its readers, which one that fails to open does not.
+            // Wait until the database responds. A halted group still serves reads, which a failed reopening would end.
             if group.halted().is_some_and(|why| may_pass(why.cause)) && group.store_answers() {
                 back.push(group.id());
             }
