@@ -122,6 +122,12 @@ impl Scenario {
         (0..self.0.nodes.len()).for_each(|node| self.0.edit_checkpoint(node, |_| {}));
     }
 
+    /// Restarts a former founder on a second chain from the genesis, which it offers to all nodes whatever their checkpoints are.
+    pub fn begin_false_chain(&mut self, node: usize) {
+        self.0.become_false_founder(node);
+        self.0.start(node);
+    }
+
     /// Changes a node's checkpoint file.
     pub fn edit_checkpoint(&mut self, node: usize, edit: impl FnOnce(&mut althing_types::CheckpointFile)) {
         self.0.edit_checkpoint(node, edit);

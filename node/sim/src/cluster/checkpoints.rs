@@ -13,7 +13,7 @@ use super::faults::LostFiles;
 use crate::byzantine::Twin;
 use crate::env::host::Frame;
 use crate::invariants::history::Decided;
-use crate::swarm::Feature;
+use crate::swarm::{Fault, Feature};
 
 impl Cluster {
     /// Whether the nodes have checkpoint files, which say that the group has had blocks.
@@ -143,16 +143,7 @@ impl Cluster {
         for n in others {
             self.edit_checkpoint(n, |file| file.refresh_from_other_node(&checkpoint));
         }
-        for &n in &founders {
-            self.lose_files(n, LostFiles::Everything);
-            self.say(format_args!("node {n} begins a false chain"));
-            self.plan.configs[n].sync.allow_free_node = true;
-            self.plan.configs[n].archive = true;
-            self.plan.configs[n].retention = althing_types::config::Retention::default();
-            self.nodes[n].checkpoint_file = None;
-            self.nodes[n].liar = Some(Box::new(Twin));
-            self.nodes[n].record.has_false_chain = true;
-        }
+        founders.iter().for_each(|n| self.become_false_founder(*n));
         founders.iter().for_each(|n| self.start(*n));
         let within_ms = [5_000, 30_000][self.random.index(2)];
         for _ in 0..self.random.between(1, 60) {
@@ -160,6 +151,19 @@ impl Cluster {
                 .after(self.random.below(within_ms), Event::ExtendFalseChain(founders[0]));
         }
         true
+    }
+
+    /// Stops a founder and deletes its data, so that it begins a second chain at its next start and offers that chain to every node.
+    pub(crate) fn become_false_founder(&mut self, n: usize) {
+        self.plan.selected.faults.insert(Fault::FalseChain);
+        self.lose_files(n, LostFiles::Everything);
+        self.say(format_args!("node {n} begins a false chain"));
+        self.plan.configs[n].sync.allow_free_node = true;
+        self.plan.configs[n].archive = true;
+        self.plan.configs[n].retention = althing_types::config::Retention::default();
+        self.nodes[n].checkpoint_file = None;
+        self.nodes[n].liar = Some(Box::new(Twin));
+        self.nodes[n].record.has_false_chain = true;
     }
 
     /// Changes what the founders of a false chain hear, so that their honest replicas behave like attackers: they do not learn the true

@@ -1,5 +1,6 @@
 //! Scripted runs with checkpoints. Seeds with the faults `false-chain` and `old-disk` vary them.
 
+use althing_governance::Role;
 use althing_sim::{Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Pbft, Raft};
 use althing_types::{B256, Checkpoint, HaltCause};
@@ -75,7 +76,7 @@ fn backup_from_before_a_change_of_sealers_is_unconfirmed_until_peers_confirm_it(
     let mut group = Setup::new(Pbft, 5).start();
     commit(&mut group, 0, 2);
     group.stop(4);
-    group.vote(4, althing_governance::Role::Observer);
+    group.vote(4, Role::Observer);
     commit(&mut group, 0, 2);
     let checkpoint = group.replica(0).latest_checkpoint().unwrap();
     group.edit_checkpoint(3, |file| file.refresh_from_other_node(&checkpoint));
@@ -88,4 +89,41 @@ fn backup_from_before_a_change_of_sealers_is_unconfirmed_until_peers_confirm_it(
         (group.hash(3, checkpoint.height), group.violation()),
         (Some(checkpoint.hash), None)
     );
+}
+
+#[test]
+fn snapshot_of_a_former_founder_is_refused_above_the_checkpoint() {
+    let [founder, successor, joiner] = [0, 1, 2];
+    let mut group = Setup {
+        applicants: 2,
+        snapshot_interval: 10,
+        ..Setup::new(Pbft, 1)
+    }
+    .start();
+    group.stop(joiner);
+    for (node, role) in [
+        (joiner, Role::Observer),
+        (successor, Role::Observer),
+        (successor, Role::Sealer),
+        (founder, Role::Free),
+    ] {
+        group.vote(node, role);
+        group.run(10_000);
+    }
+    let checkpoint = group.replica(successor).latest_checkpoint().unwrap();
+    assert_eq!(checkpoint.sealers.as_slice(), [group.id(successor)]);
+
+    group.stop(successor);
+    group.begin_false_chain(founder);
+    commit(&mut group, founder, 35);
+    assert!(group.heights()[founder] > checkpoint.height + 20);
+    group.edit_checkpoint(joiner, |file| file.refresh_from_other_node(&checkpoint));
+    group.start(joiner);
+    group.run(120_000);
+    assert_eq!(group.heights()[joiner], 0);
+    assert!(group.replica(joiner).halted().is_none());
+
+    group.start(successor);
+    group.run(120_000);
+    assert_eq!(group.hash(joiner, checkpoint.height), Some(checkpoint.hash));
 }
