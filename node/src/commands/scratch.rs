@@ -13,9 +13,11 @@ use althing_ledger::Ledger;
 use althing_replica::folder::LEDGER;
 use althing_replica::{GroupSpec, is_unconfirmed};
 use althing_types::GroupId;
+use althing_types::config::DATA_BYTES_VARIABLE;
 use anyhow::{Context, ensure};
 
 use crate::backup::lock;
+use crate::os::disk::{Quota, bytes_in, free_bytes};
 
 /// The interval between progress lines. They also keep the connection of `kubectl althing` from appearing idle.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
@@ -25,6 +27,7 @@ const FREE_BYTES_MIN: u64 = 64 << 20;
 /// A locked temporary folder in which a verification rebuilds a ledger. It is deleted on drop.
 pub(crate) struct Scratch {
     pub(crate) path: PathBuf,
+    quota: Option<Quota>,
     _lock: File,
 }
 
@@ -35,10 +38,17 @@ impl Scratch {
         let path = Self::path(spec, parent);
         // Dropping the first guard deletes any ledger that a killed verification has left.
         drop(Self::lock(path.clone())?);
-        let scratch = Self::lock(path)?;
+        let mut scratch = Self::lock(path)?;
+        // Kubernetes evicts a pod whose temporary volume outgrows its size, however much space the machine has.
+        let limit = std::env::var(DATA_BYTES_VARIABLE)
+            .ok()
+            .and_then(|bytes| bytes.parse().ok());
+        scratch.quota = spec.folder.parent().zip(limit).map(|(folder, bytes)| Quota {
+            folder: folder.to_owned(),
+            bytes,
+        });
         // The copy is about as large as the ledger, and compaction needs more.
-        let files = fs::read_dir(spec.folder.join(LEDGER)).into_iter().flatten().flatten();
-        let bytes: u64 = files.filter_map(|file| Some(file.metadata().ok()?.len())).sum();
+        let bytes = bytes_in(&spec.folder.join(LEDGER));
         scratch.require_room(bytes + bytes / 2)?;
         Ok(scratch)
     }
@@ -62,12 +72,12 @@ impl Scratch {
         Ok(Self {
             _lock: lock(&path)?.context("another check of this group runs")?,
             path,
+            quota: None,
         })
     }
 
     fn require_room(&self, needed: u64) -> anyhow::Result<()> {
-        let disk = rustix::fs::statvfs(&self.path)?;
-        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        let free = free_bytes(&self.path, self.quota.as_ref())?;
         ensure!(
             free >= needed,
             "the disk of {} has {} MiB free, and the check needs {}; raise spec.storage.size, or name another disk with --scratch",

@@ -3,6 +3,7 @@
 pub mod clock;
 pub(crate) mod cpu;
 pub(crate) mod descriptors;
+pub(crate) mod disk;
 pub(crate) mod durable;
 pub(crate) mod log_limit;
 pub(crate) mod one_line;

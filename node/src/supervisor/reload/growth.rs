@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::metrics::NodeMetrics;
+use crate::os::disk::bytes_in;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The number of per-minute size samples that are kept. They cover a whole day, so that daily load cycles average out.
@@ -54,16 +55,6 @@ fn slope(points: &[(f64, f64)]) -> f64 {
     let y = mean(|point| point.1);
     let spread: f64 = points.iter().map(|point| (point.0 - x).powi(2)).sum();
     points.iter().map(|point| (point.0 - x) * (point.1 - y)).sum::<f64>() / spread
-}
-
-/// Returns the total size of the files below `folder`, without following symbolic links. Files that disappear meanwhile
-/// count as empty.
-fn bytes_in(folder: &Path) -> u64 {
-    let bytes = |entry: std::fs::DirEntry| match entry.metadata() {
-        Ok(found) if found.is_dir() => bytes_in(&entry.path()),
-        found => found.map_or(0, |found| found.len()),
-    };
-    folder.read_dir().into_iter().flatten().flatten().map(bytes).sum()
 }
 
 #[cfg(test)]

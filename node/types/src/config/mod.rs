@@ -30,8 +30,11 @@ pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};
 pub use ports::{PORTS_VARIABLE, Ports, PortsError};
 pub use table::Setting;
 
-/// The name of the file, in a node's data folder, with the token that authorises administrative RPC methods on a
-/// loopback port without TLS.
+/// The environment variable with the maximum size of the node's data folder, in bytes. The operator sets it for a
+/// temporary volume, whose limit the file system does not report.
+pub const DATA_BYTES_VARIABLE: &str = "ALTHING_DATA_BYTES";
+
+/// The file in a node's data folder with the token that administers it over a plain loopback port.
 pub const ADMIN_TOKEN_FILE: &str = "admin.token";
 
 /// Why a configuration file is not accepted or cannot be written.

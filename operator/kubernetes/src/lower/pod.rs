@@ -7,7 +7,8 @@ use std::iter;
 use althing_crds::v1alpha1::{Apart, MemberRole};
 use althing_key_files::PASSPHRASE;
 use althing_operator::plan::Identity;
-use althing_types::config::PORTS_VARIABLE;
+use althing_operator::quantity;
+use althing_types::config::{DATA_BYTES_VARIABLE, PORTS_VARIABLE};
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapProjection, Container, ContainerPort, EnvVar, HTTPGetAction, KeyToPath,
     NodeAffinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolumeClaimVolumeSource,
@@ -194,6 +195,23 @@ fn in_a_zone() -> NodeAffinity {
     }
 }
 
+/// Returns the environment variables of the node's container.
+fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
+    let variable = |name: &str, value: String| EnvVar {
+        name: name.to_owned(),
+        value: Some(value),
+        value_from: None,
+    };
+    // The mounted config.ini may already be that of the next pod. A container that restarts in place must keep this pod's ports.
+    let mut variables = vec![variable(PORTS_VARIABLE, node.process.ports.to_string())];
+    if store::disposable_disk(node.store(), node.disk_size()).is_some()
+        && let Some(nanos) = quantity::nanos(node.disk_size())
+    {
+        variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
+    }
+    variables
+}
+
 fn container(node: &NodeContext<'_>, image: &str) -> Container {
     let ports = node.process.ports;
     let named = |name: &str, number: u16| ContainerPort {
@@ -213,13 +231,7 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
         image: Some(image.to_owned()),
         image_pull_policy: Some("IfNotPresent".to_owned()),
         args: Some(vec!["-c".to_owned(), format!("{CONFIG_FOLDER}/config.ini")]),
-        // Pin the ports. The mounted config.ini may already have those of the next pod, but a container that restarts
-        // within this pod must keep the current ones.
-        env: Some(vec![EnvVar {
-            name: PORTS_VARIABLE.to_owned(),
-            value: Some(ports.to_string()),
-            value_from: None,
-        }]),
+        env: Some(environment(node)),
         ports: Some(vec![
             named(port::P2P, ports.p2p),
             named(port::CHANNEL, ports.channel),

@@ -87,6 +87,10 @@ fn next_pod_leaves_the_volume_only_when_the_node_is_stored() {
         next["spec"]["volumes"][1],
         json!({"name": "data", "emptyDir": {"sizeLimit": "2048Mi"}})
     );
+    assert_eq!(
+        next["spec"]["containers"][0]["env"][1],
+        json!({"name": "ALTHING_DATA_BYTES", "value": "2147483648"})
+    );
     assert_eq!(next["spec"]["tolerations"][0]["tolerationSeconds"], 20);
     for phase in [StorePhase::MovingIn, StorePhase::MovingOut, StorePhase::MovedOut] {
         let moving = fixture(StorageEngine::PostgreSQL, phase);
