@@ -16,7 +16,7 @@ use crate::Member;
 pub(super) const CONSENSUS: u16 = 8;
 pub(super) const SYNC: u16 = 9;
 pub(super) const TRANSACTIONS: u16 = 10;
-/// The kinds of sync messages, as `node/replica/src/sync/message.rs` numbers them.
+/// The kinds of sync messages, as `node/replication/src/sync/message.rs` numbers them.
 pub(super) const STATUS: u8 = 0;
 pub(super) const REQUEST: u8 = 1;
 pub(super) const BLOCKS: u8 = 2;

@@ -19,8 +19,8 @@ const ASKING: [&str; 8] = [
 const ABOUT_EDITIONS: [(&str, &str); 13] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
-    ("src/rpc_tls.rs", "TLS of clients is of the standard kind in both"),
-    ("src/channel_tls.rs", "reads a key on secp256k1 in both"),
+    ("src/tls/rpc.rs", "TLS of clients is of the standard kind in both"),
+    ("src/tls/channel.rs", "reads a key on secp256k1 in both"),
     ("src/fuzzing.rs", "gives the fuzzer one suite, and is in no node's path"),
     ("crypto/src/", "is the two suites"),
     ("network/src/edition.rs", "is what they bring to TLS"),
