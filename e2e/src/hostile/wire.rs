@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::Member;
 
-/// The modules of a group, as `node/replica/src/group_sender.rs` numbers them.
+/// The modules of a group, as `node/replica/src/env/network.rs` numbers them.
 pub(super) const CONSENSUS: u16 = 8;
 pub(super) const SYNC: u16 = 9;
 pub(super) const TRANSACTIONS: u16 = 10;

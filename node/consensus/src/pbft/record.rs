@@ -34,7 +34,7 @@ pub enum SignedRecord {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     /// The kind byte is missing or unknown.
-    #[error("records of the vote log are of kind 1 to 6, found {0:?}")]
+    #[error("records of the vote log are of kind 1 to 8, found {0:?}")]
     Kind(Option<u8>),
     /// The record's body is not valid RLP for its kind.
     #[error(transparent)]

@@ -23,7 +23,7 @@ use super::edition;
 use super::folder::{Folder, genesis, identity};
 use super::running::{PATIENCE, Running};
 
-/// The modules of a group, as `node/replica/src/group_sender.rs` numbers them.
+/// The modules of a group, as `node/replica/src/env/network.rs` numbers them.
 const CONSENSUS: u16 = 8;
 const SYNC: u16 = 9;
 const TRANSACTIONS: u16 = 10;
