@@ -226,7 +226,9 @@ fn is_certificate(entry: &Entry) -> bool {
     let Item::Secret(facts) = &entry.item else {
         return false;
     };
-    facts.labels.contains_key(label::OWNER) && !entry.name.ends_with("-key") && !entry.name.ends_with("-governance")
+    // Later chain keys have their generation after a dot, as in `demo-chain-key.2`.
+    let name = entry.name.split_once('.').map_or(entry.name.as_str(), |(name, _)| name);
+    facts.labels.contains_key(label::OWNER) && !name.ends_with("-key") && !name.ends_with("-governance")
 }
 
 fn is_labelled(secret: &Secret, identity: &Identity) -> bool {
@@ -265,6 +267,23 @@ mod tests {
         secrets.insert("a", &entry, CachedContent::Key(agency.clone(), found));
         assert!(secrets.cached_key("a", &entry, &agency).is_some());
         assert!(secrets.cached_key("a", &entry, &node).is_none());
+    }
+
+    #[test]
+    fn chain_key_of_a_later_generation_is_not_read_as_a_certificate() {
+        for (name, expected) in [
+            ("demo-chain.2", true),
+            ("demo-chain-key", false),
+            ("demo-chain-key.2", false),
+        ] {
+            let metadata = kube::core::ObjectMeta {
+                name: Some(name.to_owned()),
+                labels: Some([(label::OWNER.to_owned(), "demo".to_owned())].into()),
+                ..Default::default()
+            };
+            let entry = Entry::of(&metadata, Item::Secret(SecretMetadata::of(&metadata)));
+            assert_eq!(is_certificate(&entry), expected, "{name}");
+        }
     }
 
     #[test]
