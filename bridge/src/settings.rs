@@ -77,7 +77,8 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     let limits = Hook::Limits::from(settings.limits);
     if limits.minimum > limits.maximum || limits.maximum > limits.daily {
         return refuse(
-            "spec.limits: the minimum must not exceed the maximum, and the maximum must not exceed the daily limit".to_owned(),
+            "spec.limits: the minimum must not exceed the maximum, and the maximum must not exceed the daily limit"
+                .to_owned(),
         );
     }
     Ok(())

@@ -189,6 +189,29 @@ async fn group_that_had_blocks_starts_at_0_only_by_a_recovery() {
 }
 
 #[tokio::test]
+async fn up_fails_while_a_group_is_below_its_declared_checkpoint() {
+    let _room = room::enter().await;
+    let scene = Scene::start(1, 0, |_| {}).await;
+    let path = scene.node(0).folder.join("conf/group.1.checkpoint");
+    let read = || serde_json::from_slice::<Value>(&std::fs::read(&path).unwrap_or_default()).unwrap_or_default();
+    until("a checkpoint", PATIENCE, || async { read()["checkpoint"].is_object() })
+        .await
+        .unwrap();
+    let mut file = read();
+    file["checkpoint"]["height"] = json!(1_000);
+    let field = format!("  local: {}\n  groupId:", json!({"checkpoint": file.to_string()}));
+    let manifests = scene.manifests.render().replace("  groupId:", &field);
+    std::fs::write(scene.consortium.manifests().join("consortium.yaml"), manifests).unwrap();
+    let error = scene
+        .consortium
+        .up_with(&["--timeout", "1"])
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(error.contains("names block 1000"), "{error}");
+}
+
+#[tokio::test]
 async fn new_machine_gives_up_no_backup_by_itself() {
     let _room = room::enter().await;
     let mut scene = Scene::start(1, 1, |it| it.backups.get_mut(&0).unwrap().spec["keep"] = 1.into()).await;

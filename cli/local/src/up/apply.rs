@@ -28,7 +28,7 @@ pub(crate) async fn apply(
         converged.and(recorded)?;
         drop(edge);
         if until_blocks {
-            wait::for_first_blocks(&view, timeout, &mut progress).await?;
+            wait::for_first_blocks(&view, &manifests, timeout, &mut progress).await?;
         }
         anyhow::Ok(())
     }

@@ -81,7 +81,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         converged.and(recorded)?;
         // Releases the state directory, so that other commands such as `down` can run during the wait.
         drop(edge);
-        wait::for_first_blocks(&view, timeout, &mut progress).await?;
+        wait::for_first_blocks(&view, &manifests, timeout, &mut progress).await?;
         let has_agents = agents::wait(&view, timeout, &mut progress).await?;
         let until_agreed =
             declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();

@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 use althing_cli::status::{GroupState, NamespaceStatus, StatusClient, render};
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::LocalView;
+use althing_operator::manifest::Manifests;
+use althing_types::CheckpointFile;
 use anyhow::bail;
 
 use crate::rpc::NodeClient;
@@ -24,6 +26,7 @@ const GROUP_START_TIMEOUT: Duration = Duration::from_secs(5);
 /// Waits until every node is ready and every group has its first blocks.
 pub(super) async fn for_first_blocks(
     view: &LocalView,
+    manifests: &Manifests,
     timeout: Duration,
     progress: &mut Progress,
 ) -> anyhow::Result<()> {
@@ -50,7 +53,12 @@ pub(super) async fn for_first_blocks(
                 sender.last = Some((height, Instant::now()));
             }
         }
-        let missing = missing(&statuses, inside.iter().map(|(_, group)| *group));
+        let mut missing = missing(&statuses, inside.iter().map(|(_, group)| *group));
+        missing.extend(
+            inside
+                .iter()
+                .filter_map(|(_, group)| below_declared_checkpoint(manifests, group)),
+        );
         if missing.is_empty() {
             let mut members = render::own_nodes(&statuses).flat_map(|node| &node.groups);
             if members.all(|member| member.height.is_some() || member.is_outside() || !member.declared)
@@ -150,6 +158,24 @@ fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a Gr
         )),
     });
     nodes.chain(groups).collect()
+}
+
+/// Describes a group that has not reached the block in its `spec.local.checkpoint`.
+///
+/// Readiness does not show this at once, because a running node takes a moment to read its new checkpoint file.
+fn below_declared_checkpoint(manifests: &Manifests, group: &GroupState) -> Option<String> {
+    let manifest = manifests
+        .namespaces
+        .get(&group.namespace)?
+        .groups
+        .get(group.name.as_ref()?)?;
+    let text = manifest.spec.local.as_ref()?.checkpoint.as_ref()?;
+    let declared = CheckpointFile::parse(text).ok()?.checkpoint?.height;
+    let height = group.height.filter(|height| *height < declared)?;
+    Some(format!(
+        "group {} is at block {height}, and spec.local.checkpoint names block {declared}",
+        group.id
+    ))
 }
 
 #[cfg(test)]
