@@ -19,17 +19,16 @@ use super::export::PRIVATE_KEY_MARKER;
 /// names the document of each mistake.
 pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manifests> {
     let name = file.display().to_string();
-    let text = match name.as_str() {
-        "-" => {
-            let mut text = String::new();
-            let most = u64::try_from(FILE_BYTES_MAX).unwrap_or(u64::MAX);
-            std::io::stdin()
-                .take(most.saturating_add(1))
-                .read_to_string(&mut text)?;
-            text
-        }
-        _ => std::fs::read_to_string(file).with_context(|| format!("read {name}"))?,
+    let source: Box<dyn Read> = match name.as_str() {
+        "-" => Box::new(std::io::stdin()),
+        _ => Box::new(std::fs::File::open(file).with_context(|| format!("read {name}"))?),
     };
+    let mut text = String::new();
+    // The extra byte lets the parser notice that the file is too large.
+    source
+        .take(FILE_BYTES_MAX as u64 + 1)
+        .read_to_string(&mut text)
+        .with_context(|| format!("read {name}"))?;
     manifests(&name, text, namespace)
 }
 
