@@ -39,7 +39,9 @@ pub(super) fn limit_report(
         for checkpoint in history.latest_checkpoint.iter().chain(&history.trusted_checkpoint) {
             bytes += size_of_val(checkpoint.sealers.as_slice()) + size_of_val(&*checkpoint.recoveries);
         }
-        for text in group.not_ready.iter_mut().chain(&mut group.halted) {
+        bytes += group.past.as_ref().map_or(0, |past| size_of_val(&*past.kept_by));
+        let pruning_delay = group.past.iter_mut().flat_map(|past| &mut past.waits);
+        for text in group.not_ready.iter_mut().chain(&mut group.halted).chain(pruning_delay) {
             *text = truncate(text);
             bytes += text.len();
         }
@@ -89,6 +91,14 @@ mod tests {
             )
         };
         assert!(with_groups(1).is_ok() && with_groups(100).is_err());
+    }
+
+    #[test]
+    fn pruning_status_counts_against_the_limit() {
+        let past = json!({"keptBy": vec!["07".repeat(64); 1000], "waits": "x".repeat(2 << 20)});
+        let report: NodeStatus = serde_json::from_value(json!({"groups": {"7": {"past": past}}})).unwrap();
+        assert!(limit_report(report.clone(), &GroupCounts::new(), 100_000).is_ok());
+        assert!(limit_report(report, &GroupCounts::new(), 50_000).is_err());
     }
 
     #[test]
