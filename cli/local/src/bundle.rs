@@ -160,7 +160,7 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
     for document in written {
         let path = folder.join(file_of(document));
         if let Some(containing_file) =
-            containing_file(folder, document)?.filter(|containing_file| *containing_file != path)
+            containing_file(folder, namespace, document)?.filter(|containing_file| *containing_file != path)
         {
             bail!(
                 "{} is in {}; import keeps it in {}: take it out there first. Nothing was written",
@@ -175,7 +175,10 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
         };
         let mut value = document.value.clone();
         value["metadata"]["namespace"] = Value::from(namespace.as_str());
-        let mut kept: Vec<_> = kept.into_iter().filter(|one| !is_same(one, document)).collect();
+        let mut kept: Vec<_> = kept
+            .into_iter()
+            .filter(|one| !is_same(one, namespace, document))
+            .collect();
         kept.push(value);
         all.insert(path, kept);
     }
@@ -194,14 +197,17 @@ fn file_of(document: &Document) -> String {
     }
 }
 
-fn is_same(one: &Value, document: &Document) -> bool {
-    one["kind"] == document.kind.kind.as_str() && one["metadata"]["name"] == document.name.as_str()
+/// Returns whether the manifest `one` declares the object that `document` becomes in `namespace`.
+fn is_same(one: &Value, namespace: &Namespace, document: &Document) -> bool {
+    one["metadata"]["namespace"].as_str().unwrap_or(up::DEFAULT_NAMESPACE) == namespace.as_str()
+        && one["kind"] == document.kind.kind.as_str()
+        && one["metadata"]["name"] == document.name.as_str()
 }
 
 /// Returns the file in `folder` that already declares the object, if any.
-fn containing_file(folder: &Path, document: &Document) -> anyhow::Result<Option<PathBuf>> {
+fn containing_file(folder: &Path, namespace: &Namespace, document: &Document) -> anyhow::Result<Option<PathBuf>> {
     for path in manifest_files(folder)? {
-        if documents(&path)?.iter().any(|one| is_same(one, document)) {
+        if documents(&path)?.iter().any(|one| is_same(one, namespace, document)) {
             return Ok(Some(path));
         }
     }
@@ -283,6 +289,21 @@ mod tests {
             fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap(),
             before
         );
+    }
+
+    #[test]
+    fn import_keeps_the_objects_of_other_namespaces() {
+        let (_folder, global, mut location, bundle) = fixture();
+        let own = fs::read_to_string(location.folder.join("trade.yaml")).unwrap();
+        let other = own.replace("{name: trade}", "{name: trade, namespace: other}");
+        fs::write(location.folder.join("other.yaml"), other).unwrap();
+        for namespace in ["default", "other"] {
+            location.namespace = Some(namespace.to_owned());
+            assert!(import(&global, &location, &import_of(&bundle)).unwrap());
+        }
+        let namespaces = up::read(&location.folder).unwrap().namespaces;
+        let nodes: Vec<_> = namespaces.values().map(|it| it.nodes.len()).collect();
+        assert_eq!(nodes, [4, 4]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use althing_operator::name::Namespace;
 use anyhow::{Context, bail};
 
 /// The namespace of objects whose manifest names none. It is the same default as that of `kubectl`.
-const DEFAULT_NAMESPACE: &str = "default";
+pub(crate) const DEFAULT_NAMESPACE: &str = "default";
 /// Reads and validates the manifests in the file `path`, or in all manifest files directly in that folder, in the order
 /// of their names.
 pub(crate) fn read(path: &Path) -> anyhow::Result<Manifests> {

@@ -33,7 +33,7 @@ use crate::args::GlobalArgs;
 use crate::{binary, chain, namespace, state};
 
 pub(crate) use apply::apply;
-pub(crate) use manifests::read;
+pub(crate) use manifests::{DEFAULT_NAMESPACE, read};
 pub(crate) use source::last_source;
 
 #[derive(Debug, Args)]
