@@ -10,7 +10,8 @@ use super::code::Case;
 /// The generators of the curves, as EIP-196, EIP-197 and EIP-2537 write them.
 const BN_G1: [u8; 64] = {
     let mut point = [0; 64];
-    (point[31], point[63]) = (1, 2);
+    point[31] = 1;
+    point[63] = 2;
     point
 };
 const BN_G2: [u8; 128] = hex!(

@@ -312,7 +312,8 @@ impl Plan<'_> {
                 self.push(side, purpose, call);
             }
             if is_due || self.carried.contains(&purpose) {
-                (left, is_first) = (left.saturating_sub(message.amount), false);
+                left = left.saturating_sub(message.amount);
+                is_first = false;
             }
         }
     }

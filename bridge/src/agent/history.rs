@@ -68,7 +68,8 @@ impl History {
         if self.anchor.is_none_or(|it| it.number < reading.last_final.number) {
             self.anchor = Some(reading.last_final);
         }
-        (self.tip, self.snapshot) = (Some(reading.tip), reading.snapshot);
+        self.tip = Some(reading.tip);
+        self.snapshot = reading.snapshot;
         Ok(())
     }
 

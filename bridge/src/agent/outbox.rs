@@ -91,7 +91,8 @@ impl Outbox {
         if (self.nonce, self.balance) != (nonce, balance) {
             self.unpaid = U256::ZERO;
         }
-        (self.nonce, self.balance) = (nonce, balance);
+        self.nonce = nonce;
+        self.balance = balance;
         let waiting = self.flights.split_off(&nonce);
         let done = std::mem::replace(&mut self.flights, waiting);
         // After a restore from a backup the nonce can fall by thousands. Such a gap is not worth filling.
@@ -177,10 +178,12 @@ impl Outbox {
             let transaction = &mut flight.transaction;
             let is_wanted = flight.purposes.iter().any(|it| wanted.contains(it));
             if now_ms.saturating_sub(flight.priced_ms) >= turn_ms {
-                (flight.priced_ms, last_overdue) = (now_ms, Some(nonce));
+                flight.priced_ms = now_ms;
+                last_overdue = Some(nonce);
                 if !is_wanted {
-                    (transaction.to, transaction.data, transaction.gas) =
-                        (self.account.into(), Bytes::new(), EMPTY_GAS);
+                    transaction.to = self.account.into();
+                    transaction.data = Bytes::new();
+                    transaction.gas = EMPTY_GAS;
                     flight.purposes.clear();
                 }
                 let fees = raised(transaction.fees, self.market);

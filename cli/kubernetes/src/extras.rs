@@ -71,7 +71,8 @@ impl Extras {
     }
 
     pub(crate) fn add_to(self, observation: &mut Observation) {
-        (observation.signers, observation.certificates) = (self.signers, self.certificates);
+        observation.signers = self.signers;
+        observation.certificates = self.certificates;
         observation.gaps.extend(self.gaps);
     }
 }

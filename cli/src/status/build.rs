@@ -333,7 +333,8 @@ impl Observation {
         let voter = serving().min_by_key(|(_, it)| (it.role != ChainRole::Sealer, Reverse((it.height, it.view))));
         let round = voter.and_then(|(node, _)| report(node));
         let leader = round.and_then(|it| it.leader).filter(|it| !down.contains(it));
-        (group.leader, group.view) = (leader, round.map(|it| it.view));
+        group.leader = leader;
+        group.view = round.map(|it| it.view);
         let rpc = serving().find_map(|(node, _)| node.listeners.rpc.as_ref());
         group.endpoint = rpc.map(|rpc| format!("{rpc}/group/{id}"));
         group.forked = members().any(|(_, member)| member.forked);

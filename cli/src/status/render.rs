@@ -504,7 +504,8 @@ mod tests {
         let [pruned, keeper] = nodes;
         let pruned = pruned.with(|report| {
             let past = report.past.insert(Default::default());
-            (past.oldest.receipt, past.kept_by) = (7_001, vec![report.sealers[1]]);
+            past.oldest.receipt = 7_001;
+            past.kept_by = vec![report.sealers[1]];
             past.waits = Some("a\nreason".to_owned());
         });
         let keeper = keeper.with(|report| report.past.insert(Default::default()).oldest.receipt = 801);

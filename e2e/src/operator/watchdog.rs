@@ -53,7 +53,8 @@ impl Watchdog {
                 let hash = watched.commit_logged(&account, PATIENCE, &mut attempts).await?;
                 seen.acknowledged.push(hash);
                 if last.elapsed() > seen.longest_pause {
-                    (seen.longest_pause, seen.attempts) = (last.elapsed(), attempts);
+                    seen.longest_pause = last.elapsed();
+                    seen.attempts = attempts;
                 }
                 if is_last {
                     break;

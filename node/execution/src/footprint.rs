@@ -105,7 +105,8 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     for event in journal.logs.get(count.events..).unwrap_or_default() {
         count.hold(ENTRY_BYTES + event.data.data.len());
     }
-    (count.entries, count.events) = (journal.journal.len(), journal.logs.len());
+    count.entries = journal.journal.len();
+    count.events = journal.logs.len();
     count.memory = count.memory.max(host.local.shared_memory_buffer().borrow().len());
     let fits = count.bytes() <= host.chain.memory_bytes_max;
     if !fits {

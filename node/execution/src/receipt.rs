@@ -165,7 +165,8 @@ pub(crate) fn receipt(
         receipt.output = Bytes::new();
     }
     if let Some(excess) = excess {
-        (receipt.status, receipt.output) = (status::OUT_OF_GAS, excess.output(evm_hash));
+        receipt.status = status::OUT_OF_GAS;
+        receipt.output = excess.output(evm_hash);
     }
     receipt
 }

@@ -77,7 +77,8 @@ impl Meter {
     /// reported.
     pub(crate) fn exceed(&mut self, excess: Excess) {
         if self.left >= 0 {
-            (self.left, self.other) = (-1, Some(excess));
+            self.left = -1;
+            self.other = Some(excess);
         }
     }
 

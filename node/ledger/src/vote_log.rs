@@ -343,7 +343,8 @@ fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
             NextRecord::Record { record, after } => {
                 let end = (bytes.len() - after.len()) as u64;
                 parsed.records.push(record);
-                (parsed.end, rest) = (end, after);
+                parsed.end = end;
+                rest = after;
             }
             NextRecord::Torn => break,
             NextRecord::Damaged(why) => return Err((parsed.end, why.into())),

@@ -168,7 +168,8 @@ impl PruneTask {
             if let Err(error) = self.look().await {
                 warn!("old blocks cannot be pruned, which is tried again in a minute: {error}");
                 self.context.pruning.waits.store(Arc::new(Some(error.to_string())));
-                (rest, self.rests_until) = (RETRY_INTERVAL, None);
+                rest = RETRY_INTERVAL;
+                self.rests_until = None;
             }
         }
     }

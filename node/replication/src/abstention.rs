@@ -110,7 +110,8 @@ impl Abstention {
     /// Votes above that height were in another signing domain, and signatures below it prove no further loss. The
     /// caller must store the returned record in place of the previous `Record::Forgotten`.
     pub const fn freed(&mut self, through: u64) -> Record {
-        (self.voted_through, self.forgotten) = (through, through);
+        self.voted_through = through;
+        self.forgotten = through;
         self.is_open = false;
         Record::Forgotten { through }
     }

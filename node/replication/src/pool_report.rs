@@ -86,7 +86,8 @@ impl PoolReport {
         }
         self.has_work = pool.executable > 0 || !pool.first.is_empty();
         inputs.push(work(WorkReason::Pool, self.has_work));
-        (self.reported, self.reported_ms) = (pool.first, now_ms);
+        self.reported = pool.first;
+        self.reported_ms = now_ms;
         inputs
     }
 }

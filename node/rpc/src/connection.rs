@@ -56,7 +56,8 @@ pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration)
         flow.release_idle_memory();
         let now = flow.unread.progress();
         if now.is_none() || now != before {
-            (before, stalled) = (now, Duration::ZERO);
+            before = now;
+            stalled = Duration::ZERO;
             continue;
         }
         stalled += step;

@@ -371,7 +371,8 @@ mod tests {
                 .unwrap()
                 .contains("no member")
         );
-        (sync.uplink, sync.highest) = (Some(node(2)), Some(sync.peers[0].1));
+        sync.uplink = Some(node(2));
+        sync.highest = Some(sync.peers[0].1);
         assert_eq!(unreadiness(&node(1), 10, &sync, &observer), None);
         assert!(
             unreadiness(&node(1), 9, &sync, &observer)

@@ -88,7 +88,8 @@ mod tests {
     fn only_live_sealers_have_a_view() {
         assert_eq!(views(1, |_, _, _| ()), (9, vec![9, 2, 3, 0]));
         let abstaining = views(1, |status, _, _| {
-            (status.in_sync, status.live) = (false, [2, 3, 4].map(node).into());
+            status.in_sync = false;
+            status.live = [2, 3, 4].map(node).into();
         });
         assert_eq!(abstaining, (0, vec![0, 2, 3, 4]));
     }
@@ -108,7 +109,8 @@ mod tests {
             let found = views(5, |status, consensus, sync| {
                 status.live = [node(2)].into();
                 sync.uplink = uplink;
-                (consensus.sealing, consensus.connected) = (false, vec![node(2)]);
+                consensus.sealing = false;
+                consensus.connected = vec![node(2)];
             });
             assert_eq!(found, expected);
         }

@@ -31,7 +31,8 @@ impl<S: Subscriber> Layer<S> for LogLimit {
         let now = Instant::now();
         let (since, lines) = statements.entry(statement.callsite()).or_insert((now, 0));
         if now.duration_since(*since) >= PERIOD {
-            (*since, *lines) = (now, 0);
+            *since = now;
+            *lines = 0;
         }
         *lines += 1;
         let lines = *lines;

@@ -236,7 +236,8 @@ mod tests {
         let node = |progress: &Progress, in_sync| {
             let mut node = status(progress);
             let mut condition = node.conditions[0].clone();
-            (condition.kind, condition.status) = (ConditionType::InSync, in_sync);
+            condition.kind = ConditionType::InSync;
+            condition.status = in_sync;
             node.conditions.push(condition);
             node
         };

@@ -143,7 +143,9 @@ impl Leadership {
             .as_mut()
             .filter(|spec| spec.holder_identity.as_ref() == Some(identity))
         {
-            (spec.holder_identity, spec.acquire_time, spec.renew_time) = (None, None, None);
+            spec.holder_identity = None;
+            spec.acquire_time = None;
+            spec.renew_time = None;
             api.replace(LEASE, &PostParams::default(), &lease).await?;
         }
         Ok(())

@@ -457,7 +457,8 @@ mod tests {
         assert_eq!(check(None, &right, Some(id)), Some(Reason::AttestationMissing));
         let mut renamed = right.clone();
         let mut of_a_node = right.clone();
-        (renamed.name, of_a_node.kind) = ("agency-e", "Node");
+        renamed.name = "agency-e";
+        of_a_node.kind = "Node";
         let others = [
             statement(Some("0x02"), None),
             statement(Some("0x01"), Some("")),

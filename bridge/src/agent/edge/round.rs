@@ -97,7 +97,8 @@ impl Agent {
             *published = Published::default();
         }
         published.status.account = self.core.key.address();
-        (published.bridge, published.agency) = (config.bridge.clone(), config.agency.clone());
+        published.bridge = config.bridge.clone();
+        published.agency = config.agency.clone();
     }
 
     fn now_ms(&self) -> u64 {
@@ -142,7 +143,8 @@ impl Agent {
         // An endpoint that is just changing its newest block can give the state of another. Signing stops at once, and the alarm waits
         // for a second reading.
         if !std::mem::replace(&mut self.was_short, is_short) && is_short {
-            (self.progress.foreign.read, self.progress.home.read) = (None, None);
+            self.progress.foreign.read = None;
+            self.progress.home.read = None;
         } else {
             publish(publisher, |it| {
                 (it.status, it.longest_wait_ms) = (status, longest_wait_ms)

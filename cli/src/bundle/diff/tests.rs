@@ -59,13 +59,15 @@ fn imported(mut known: NamespaceManifests, documents: &[Value]) -> NamespaceMani
     for (name, mut agency) in found.agencies {
         let external = agency.spec.external.clone().unwrap();
         let status = agency.status.get_or_insert_default();
-        (status.certificate, status.attestation) = (external.certificate, external.attestation);
+        status.certificate = external.certificate;
+        status.attestation = external.attestation;
         known.agencies.insert(name, agency);
     }
     for (name, mut node) in found.nodes {
         let external = node.spec.external.clone().unwrap();
         let status = node.status.get_or_insert_default();
-        (status.node_id, status.attestation) = (external.node_id, external.attestation);
+        status.node_id = external.node_id;
+        status.attestation = external.attestation;
         known.nodes.insert(name, node);
     }
     known.groups.extend(found.groups);

@@ -99,7 +99,8 @@ impl Session {
     /// stored account, or the path of a key file.
     pub(super) fn load_account(&mut self, word: &str) -> anyhow::Result<Reply> {
         if let Ok(agency) = self.own_agency(word) {
-            (self.agency, self.loaded) = (Some(agency), None);
+            self.agency = Some(agency);
+            self.loaded = None;
         } else {
             let file = match word.parse() {
                 Ok(address) => account::stored_file(self.cryptography()?, address)?,

@@ -168,9 +168,11 @@ impl Memory {
             kept.matched.clear();
         }
         if kept.files.digest != digest || kept.fits_since.is_none_or(|at| at.elapsed() > FITS_AGE_MAX) {
-            (kept.fits, kept.fits_since) = (BTreeMap::new(), Some(Instant::now()));
+            kept.fits = BTreeMap::new();
+            kept.fits_since = Some(Instant::now());
         }
-        (kept.files, kept.files_read) = (Arc::clone(&files), Some(Instant::now()));
+        kept.files = Arc::clone(&files);
+        kept.files_read = Some(Instant::now());
         files
     }
 
@@ -205,7 +207,8 @@ impl Memory {
             let Some(&(transaction, name, version)) = registration else {
                 continue;
             };
-            (bytes, count) = (bytes + transaction.input_bytes as usize, count + 1);
+            bytes = bytes + transaction.input_bytes as usize;
+            count = count + 1;
             let mut interface = None;
             if bytes <= REGISTERED_BYTES_MAX && count <= FETCHED_MAX {
                 interface = self.registered(chain, transaction.hash).await?;
@@ -322,7 +325,8 @@ impl Memory {
         let mut kept = self.kept();
         kept.registered_bytes += receipt.input.len();
         if kept.registered_bytes > REGISTERED_BYTES_MAX {
-            (kept.registered, kept.registered_bytes) = (BTreeMap::new(), receipt.input.len());
+            kept.registered = BTreeMap::new();
+            kept.registered_bytes = receipt.input.len();
         }
         kept.registered.insert(transaction, interface.clone());
         Ok(interface)

@@ -59,7 +59,8 @@ where
         let from = to.saturating_sub(span - 1).max(oldest);
         let answer = ask(search(from, to, json!([]))).await?;
         if answer["error"]["code"] == LIMIT_EXCEEDED && from < to {
-            (span, may_grow) = (((to - from) / GROWTH).max(1), false);
+            span = ((to - from) / GROWTH).max(1);
+            may_grow = false;
             continue;
         }
         if answer["error"]["code"] == PRUNED

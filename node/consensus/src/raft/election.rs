@@ -122,7 +122,8 @@ impl Raft {
         if *term != of_term || !support.insert(sender) || support.len() < quorum {
             return;
         }
-        (self.term.current, self.term.spent) = (of_term, of_term);
+        self.term.current = of_term;
+        self.term.spent = of_term;
         self.role = Role::Candidate { votes: BTreeSet::new() };
         self.set_timer(Timer::Round, self.election_ms());
         self.save_term();

@@ -151,7 +151,10 @@ impl Raft {
         if !keeps_role {
             self.resign();
         }
-        (self.head, self.head_term, self.sealers, self.height) = (head, term, sealers, Height::default());
+        self.head = head;
+        self.head_term = term;
+        self.sealers = sealers;
+        self.height = Height::default();
         self.term.current = self.term.current.max(term);
         self.cover_lost_votes();
         let height = self.next_height();

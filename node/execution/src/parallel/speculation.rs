@@ -96,11 +96,13 @@ impl Speculation {
                 cache.accounts.insert(used.address, used.seen.value);
                 let mut account = JournalAccount::new_not_existing(id);
                 if let Some(old) = used.seen.value {
-                    (account.info, account.status) = (info_of(old), AccountStatus::empty());
+                    account.info = info_of(old);
+                    account.status = AccountStatus::empty();
                 }
                 account
             });
-            (account.info.nonce, account.info.balance) = (used.after.nonce, used.after.balance);
+            account.info.nonce = used.after.nonce;
+            account.info.balance = used.after.balance;
             if used.is_touched {
                 account.mark_touch();
             }

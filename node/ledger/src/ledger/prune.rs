@@ -124,7 +124,9 @@ impl Sweep {
             self.stretch.from.clone_from(&self.next);
         }
         if is_finished {
-            (self.column, self.next, self.stretch) = (self.column + 1, Vec::new(), Stretch::default());
+            self.column = self.column + 1;
+            self.next = Vec::new();
+            self.stretch = Stretch::default();
         }
         Ok(self.column < COLUMNS.len())
     }

@@ -181,7 +181,8 @@ impl<'a> HistoryCursor<'a> {
             }
             if key != self.key {
                 key.clone_into(&mut self.key);
-                (self.is_found, self.steps) = (false, 0);
+                self.is_found = false;
+                self.steps = 0;
             }
             if changed > self.height && !self.is_found {
                 self.is_found = true;

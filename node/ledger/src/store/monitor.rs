@@ -153,8 +153,11 @@ impl Monitor {
     /// Sets the reported state, and clears the progress, the message and the last write error.
     pub fn settled(&self, state: StoreState) {
         let mut seen = self.seen.lock();
-        (seen.status.state, seen.status.percent, seen.status.message) = (state, None, None);
-        (seen.write_trouble, seen.logged_at) = (None, None);
+        seen.status.state = state;
+        seen.status.percent = None;
+        seen.status.message = None;
+        seen.write_trouble = None;
+        seen.logged_at = None;
     }
 
     /// Reports the progress of a takeover or a move, where `share` is between 0 and 1. The reported percentage never
@@ -163,7 +166,9 @@ impl Monitor {
         let mut seen = self.seen.lock();
         let before = seen.status.percent.filter(|_| seen.status.state == state);
         let percent = ((share * 100.0) as u8).min(99).max(before.unwrap_or(0));
-        (seen.status.state, seen.status.percent, seen.status.message) = (state, Some(percent), None);
+        seen.status.state = state;
+        seen.status.percent = Some(percent);
+        seen.status.message = None;
         if before.is_none() || seen.logged_at.is_none_or(|at| at.elapsed() >= PROGRESS_PAUSE) {
             seen.logged_at = Some(Instant::now());
             match state {

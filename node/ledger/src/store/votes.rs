@@ -78,7 +78,8 @@ impl FoundVotes {
             let (key, value) = entry?;
             match read(&key, &value) {
                 Some((SUMMARY, count, restored)) => {
-                    (found.count, found.restored) = (Some(count), restored.try_into().ok().map(u64::from_be_bytes));
+                    found.count = Some(count);
+                    found.restored = restored.try_into().ok().map(u64::from_be_bytes);
                 }
                 Some((number, height, payload)) => {
                     let payload = payload.to_vec();

@@ -538,7 +538,8 @@ fn a_transaction_that_takes_too_long_is_left_out() {
     let mut genesis = genesis();
     // The longest round has work for about a second, and its budget is over at once.
     let gas = 400_000_000;
-    (genesis.consensus.timeout_ms, genesis.gas_limit) = (60_000, gas);
+    genesis.consensus.timeout_ms = 60_000;
+    genesis.gas_limit = gas;
     let mut fixture = Fixture::of(&genesis);
     let real = (Assembler::new(&fixture.ledger, Versions::RELEASED, Arc::new(TestHost::default()))
         .unwrap()

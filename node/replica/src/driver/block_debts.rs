@@ -46,7 +46,8 @@ impl BlockDebts {
         let shares = 3 * sealers.max(1) as u64;
         self.debts.retain(|_, debt| {
             let paid = now_ms.saturating_sub(debt.at_ms).saturating_mul(1000) / shares;
-            (debt.micros, debt.at_ms) = (debt.micros.saturating_sub(paid), now_ms);
+            debt.micros = debt.micros.saturating_sub(paid);
+            debt.at_ms = now_ms;
             debt.micros > 0
         });
         self.debts.get(&debtor).is_none_or(|debt| debt.micros <= DEBT_MAX)
@@ -61,7 +62,8 @@ impl BlockDebts {
     /// Charges CPU time to a sender without naming a block, as when a compact message is still being rebuilt.
     pub(super) fn add(&mut self, debtor: Debtor, micros: u64, now_ms: u64) {
         let debt = self.debts.entry(debtor).or_default();
-        (debt.micros, debt.at_ms) = (debt.micros.saturating_add(micros), now_ms);
+        debt.micros = debt.micros.saturating_add(micros);
+        debt.at_ms = now_ms;
     }
 
     /// Records the current consensus view, and clears the decoding time charged to all members if the view has

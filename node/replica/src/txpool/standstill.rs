@@ -27,7 +27,8 @@ impl Standstill {
     pub(super) fn update(&mut self, now_ms: u64, height: u64, has_work: bool, has_quorum: bool) {
         let before = self.waiting.filter(|(at, _)| *at == height);
         self.waiting = has_work.then(|| before.unwrap_or((height, now_ms)));
-        (self.sampled_ms, self.has_quorum) = (now_ms, has_quorum);
+        self.sampled_ms = now_ms;
+        self.has_quorum = has_quorum;
         if self.duration_ms(height) > 0 {
             self.stood_ms = now_ms;
         }

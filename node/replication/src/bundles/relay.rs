@@ -143,7 +143,8 @@ impl Relay {
     /// kept, because that may have arrived before this event.
     pub fn peer_up(&mut self, peer: NodeId, agency: PeerAgency) {
         let known = self.peers.entry(peer).or_default();
-        (known.agency, known.told) = (agency, None);
+        known.agency = agency;
+        known.told = None;
     }
 
     /// Forgets the peers that are gone.

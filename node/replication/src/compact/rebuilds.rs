@@ -113,7 +113,8 @@ impl Rebuilds {
             if matches!(known.state, State::Asked { .. }) {
                 known.state = State::ToAsk;
             }
-            (known.source, known.compact) = (source, compact);
+            known.source = source;
+            known.compact = compact;
             return;
         }
         let mut rebuild = Rebuild::new(source, compact);

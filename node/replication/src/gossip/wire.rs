@@ -157,10 +157,12 @@ pub(super) fn frames(transactions: &[Carried]) -> impl Iterator<Item = &[Carried
     let mut bytes = 0;
     let mut count = 0;
     transactions.chunk_by(move |last, _| {
-        (bytes, count) = (bytes + last.raw.len() + WRAPPING_BYTES, count + 1);
+        bytes = bytes + last.raw.len() + WRAPPING_BYTES;
+        count = count + 1;
         let has_room = bytes < FRAME_BYTES && count < FRAME_TRANSACTIONS_MAX;
         if !has_room {
-            (bytes, count) = (0, 0);
+            bytes = 0;
+            count = 0;
         }
         has_room
     })

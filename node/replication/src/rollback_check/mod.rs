@@ -132,7 +132,8 @@ impl RollbackCheck {
         self.abstains_through = abstain_through.unwrap_or(self.abstains_through);
         self.sequence_id = None;
         if abstain_through == Some(u64::MAX) {
-            (self.comparison, self.answered) = (None, None);
+            self.comparison = None;
+            self.answered = None;
         } else if let Some(comparison) = &mut self.comparison {
             comparison.held.clear();
         }
@@ -181,7 +182,8 @@ impl RollbackCheck {
             height: self.sequence.height.max(height),
             count: self.sequence.count + 1,
         };
-        (self.sequence_id, self.is_announced) = (Some(id), false);
+        self.sequence_id = Some(id);
+        self.is_announced = false;
         Output::Persist {
             id,
             height: Record::SEQUENCE,

@@ -227,7 +227,8 @@ impl Directory {
         if !quotas.hold(sender, Held::topics(list.len())) {
             return false;
         }
-        (peer.entries, peer.topics.version) = (list.len(), version);
+        peer.entries = list.len();
+        peer.topics.version = version;
         for (topic, number) in list {
             peer.topics.numbers.entry(topic).or_default().insert(number);
         }

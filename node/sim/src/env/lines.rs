@@ -93,9 +93,12 @@ impl Lines {
     /// Makes all lines fast and free. Messages under way arrive as planned.
     pub(crate) fn heal(&mut self) {
         for site in &mut self.0 {
-            (site.line, site.sent_ms, site.received_ms) = (Line::FAST, [0; 2], [0; 2]);
+            site.line = Line::FAST;
+            site.sent_ms = [0; 2];
+            site.received_ms = [0; 2];
             for link in site.links.iter_mut().flatten() {
-                (link.free_ms, link.arrives_ms) = (0, 0);
+                link.free_ms = 0;
+                link.arrives_ms = 0;
             }
         }
     }

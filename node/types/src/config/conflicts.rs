@@ -166,7 +166,8 @@ mod tests {
             ),
         ] {
             let mut config = GroupConfig::default();
-            (config.min_block_generation_ms, config.tx_pool.expiration_seconds) = (pause_ms, seconds);
+            config.min_block_generation_ms = pause_ms;
+            config.tx_pool.expiration_seconds = seconds;
             assert_eq!(chain(sealers).check_group(&config).err(), expected);
         }
     }
@@ -179,7 +180,8 @@ mod tests {
             ..chain(4)
         };
         let mut config = GroupConfig::default();
-        (config.min_block_generation_ms, config.tx_pool.expiration_seconds) = (7_000, 6);
+        config.min_block_generation_ms = 7_000;
+        config.tx_pool.expiration_seconds = 6;
         assert_eq!(aura.check_group(&config), Ok(()));
         config.tx_pool.expiration_seconds = 5;
         let refused = Conflict::ExpiryWithinStep { seconds: 5, step_ms };

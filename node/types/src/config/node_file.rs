@@ -143,7 +143,8 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     let mut both = None;
     s.value("listen_ip", &mut both, ip().optional(), "FISCO's older key for both addresses.")?;
     if let Some(address) = both {
-        (c.listen_ip, c.channel_listen_ip) = (address, address);
+        c.listen_ip = address;
+        c.channel_listen_ip = address;
     }
     let group = Syntax::new("a group id from 1 to 32767", |text| GroupId::try_from(text.parse::<u32>().ok()?).ok());
     let auth = choice(&[("required", ClientAuth::Required), ("optional", ClientAuth::Optional)]);

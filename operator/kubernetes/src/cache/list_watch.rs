@@ -169,8 +169,10 @@ where
 
     /// Closes the watch connections, which frees their buffers, and schedules a full list after a pause.
     pub(super) fn suspend(&mut self) {
-        (self.stream, self.previous) = (empty().boxed(), empty().boxed());
-        (self.is_watching, self.next_check) = (false, None);
+        self.stream = empty().boxed();
+        self.previous = empty().boxed();
+        self.is_watching = false;
+        self.next_check = None;
         self.next_list.as_mut().reset(Instant::now() + RELIST_INTERVAL_MIN);
     }
 

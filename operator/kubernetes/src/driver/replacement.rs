@@ -254,7 +254,8 @@ mod tests {
     fn stuck_pod_is_kept_when_its_kubelet_restarts_it() {
         let mut snapshot = stuck();
         snapshot.edit_pod("node-0", |pod| {
-            (pod.machine, pod.last_termination) = (Some("m1".to_owned()), Some("Error".to_owned()));
+            pod.machine = Some("m1".to_owned());
+            pod.last_termination = Some("Error".to_owned());
         });
         assert!(is_kept(&snapshot));
     }

@@ -109,7 +109,8 @@ fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdenti
     let mut found: BTreeMap<Identity, ObservedIdentity> = BTreeMap::new();
     for (identity, key) in &input.contents.keys {
         let entry = found.entry(identity.clone()).or_default();
-        (entry.key, entry.is_tls_pair) = (key.clone(), input.contents.tls_pairs.contains(identity));
+        entry.key = key.clone();
+        entry.is_tls_pair = input.contents.tls_pairs.contains(identity);
     }
     let own = crate::secrets::key_locations(input.manifests).into_keys();
     // Certificates that the registrar issued for other agencies' requests are stored here too, without a key.
@@ -125,7 +126,8 @@ fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdenti
         let request = file(names::REQUEST_FILE);
         if certificate.is_some() || request.is_some() {
             let entry = found.entry(identity.clone()).or_default();
-            (entry.certificate, entry.request) = (certificate, request);
+            entry.certificate = certificate;
+            entry.request = request;
             entry.trusted = file(names::TRUST_FILE);
         }
         if let Some(entry) = found.get_mut(identity) {

@@ -92,9 +92,11 @@ mod tests {
     #[test]
     fn settings_change_their_keys_and_nothing_else() {
         let mut expected = NodeConfig::default();
-        (expected.rpc.max_connections, expected.p2p.max_nodes) = (4096, 300);
+        expected.rpc.max_connections = 4096;
+        expected.p2p.max_nodes = 300;
         expected.rpc.cors_origins = vec!["https://shop.example".to_owned()];
-        (expected.flow.requests_per_second, expected.security.check_cert_issuer) = (Some(50), Some(true));
+        expected.flow.requests_per_second = Some(50);
+        expected.security.check_cert_issuer = Some(true);
         let found = config(&[
             ("flow_control.limit_req", "50"),
             ("network_security.check_cert_issuer", "true"),

@@ -257,7 +257,8 @@ impl StatusContext<'_> {
                 };
                 // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
                 if let Some((attestation, trust)) = signed {
-                    (facts.attestation, facts.trust) = (Some(attestation), trust);
+                    facts.attestation = Some(attestation);
+                    facts.trust = trust;
                 }
             }
             Err(_) => {

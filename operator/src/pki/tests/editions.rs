@@ -174,7 +174,8 @@ fn dates_that_no_certificate_can_carry_are_refused() {
             ("1960-01-01T00:00:00Z", "2026-06-01T00:00:00Z"),
         ] {
             let mut order = node_order();
-            (order.not_before, order.not_after) = (from.parse().unwrap(), to.parse().unwrap());
+            order.not_before = from.parse().unwrap();
+            order.not_after = to.parse().unwrap();
             let error = issue(&order, &subject, &issuer, &mut entropy(362)).unwrap_err();
             assert!(matches!(error, IssueError::Validity { .. }), "{from} {to}: {error}");
         }

@@ -98,7 +98,9 @@ impl Ledger {
         };
         let batch = rows(blocks, &self.inner.salt, self.inner.indexed_blocks()?.as_ref());
         let written = self.inner.write_oldest(batch, |oldest, _| {
-            (oldest.header, oldest.body, oldest.receipt) = (oldest.header.min(first), first, first);
+            oldest.header = oldest.header.min(first);
+            oldest.body = first;
+            oldest.receipt = first;
         });
         written.map(drop)
     }

@@ -76,7 +76,8 @@ impl<S: AsyncRead + Unpin> WholeMessages<S> {
         while self.whole.is_empty() {
             if let Some(Message { bytes, frames }) = self.frames.pop(self.context.limits.body_bytes as usize)? {
                 self.turn = self.queue.charge(bytes.len(), frames);
-                (self.whole, self.deadline) = (bytes, None);
+                self.whole = bytes;
+                self.deadline = None;
                 break;
             }
             if !self.memory.is_empty() {
@@ -122,7 +123,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
             // Release the permits now. jsonrpsee drops this stream only later, and other large messages could fail in
             // the meantime.
             this.memory.clear();
-            (this.frames, this.has_failed) = (Frames::default(), true);
+            this.frames = Frames::default();
+            this.has_failed = true;
             return Poll::Ready(Err(error));
         }
         buffer.put_slice(&this.whole.split_to(buffer.remaining().min(this.whole.len())));
