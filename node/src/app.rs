@@ -284,11 +284,7 @@ fn serve_config(
     channel_tls: Option<Arc<RpcListenerTls>>,
     connections: usize,
 ) -> ServeConfig {
-    let origins = match rpc.cors_origins.as_slice() {
-        [] => Origins::default(),
-        [any] if any == "*" => Origins::Any,
-        list => Origins::Only(list.to_vec()),
-    };
+    let origins = Origins::from_list(&rpc.cors_origins);
     let limits = RpcLimits {
         body_bytes: rpc.max_request_bytes,
         batch_length: rpc.max_batch_requests,
