@@ -51,7 +51,7 @@ pub struct RecoverArgs {
     /// Let your named sealers vote although they have lost their votes, as after a restore from backups
     #[arg(long, conflicts_with_all = ["documents", "recorded"])]
     restored: bool,
-    /// The same for a sealer of another agency, by the incarnation that its `status -o json` shows; may be given several times
+    /// Let another agency's sealer vote although it has lost its votes; that agency's `status -o json` shows the value. May be repeated
     #[arg(long = "incarnation", value_name = "INCARNATION", conflicts_with_all = ["documents", "recorded"])]
     incarnations: Vec<B256>,
     /// Print the newest document that the group's chain has recorded, which new nodes need

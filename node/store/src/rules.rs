@@ -64,7 +64,8 @@ pub(crate) fn check_node(address: &str, recorded: &str, node: NodeId) -> Result<
     if recorded == node.to_string() {
         return Ok(());
     }
-    let (other, own): (String, _) = (recorded.chars().take(8).collect(), node.short());
+    let other: String = recorded.chars().take(8).collect();
+    let own = node.short();
     Err(StoreError::Refused(format!(
         "the database at {address} belongs to node {other}, and this is node {own}; give each node a database of its own. \
          If that node was deleted, connect an empty database"

@@ -234,7 +234,8 @@ impl ObjectStatus {
     pub fn add_note(&mut self, note: &str) {
         match self.conditions.iter_mut().find(|it| it.kind == ConditionType::Ready) {
             Some(ready) if ready.reason == Reason::Done => {
-                (ready.reason, ready.message) = (Reason::PartlyApplied, abridge(note.to_owned()))
+                ready.reason = Reason::PartlyApplied;
+                ready.message = abridge(note.to_owned());
             }
             Some(ready) => ready.message = abridge(std::mem::take(&mut ready.message) + "; " + note),
             None => {}

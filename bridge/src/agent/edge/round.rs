@@ -147,7 +147,8 @@ impl Agent {
             self.progress.home.read = None;
         } else {
             publish(publisher, |it| {
-                (it.status, it.longest_wait_ms) = (status, longest_wait_ms)
+                it.status = status;
+                it.longest_wait_ms = longest_wait_ms;
             });
         }
         for side in [Side::Home, Side::Foreign] {

@@ -70,7 +70,8 @@ impl Horizon {
             height += 1;
         }
         copy.link.disk.write(batch, |binding| {
-            (binding.oldest, binding.floor) = (height, binding.floor.max(height));
+            binding.oldest = height;
+            binding.floor = binding.floor.max(height);
         })?;
         Ok(height < kept)
     }

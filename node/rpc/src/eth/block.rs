@@ -31,7 +31,8 @@ pub(super) fn by_selector(call: &Call<'_>) -> Answer {
 
 /// Handles go-ethereum's `eth_getHeaderByNumber` and `eth_getHeaderByHash`. An unknown block gives null.
 pub(super) fn header(call: &Call<'_>) -> Answer {
-    let (group, selector): (_, BlockSelector) = (call.group()?, call.arguments.required(0, "block")?);
+    let group = call.group()?;
+    let selector: BlockSelector = call.arguments.required(0, "block")?;
     let view = selector.find(&*group)?.map(|height| group.header(height)).transpose()?;
     let view = view.flatten();
     let steps = group.info().steps;
@@ -41,7 +42,8 @@ pub(super) fn header(call: &Call<'_>) -> Answer {
 
 /// Handles `eth_getBlockTransactionCountByNumber` and `eth_getBlockTransactionCountByHash`.
 pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
-    let (selector, group): (BlockSelector, _) = (call.arguments.required(0, "block")?, call.group()?);
+    let selector: BlockSelector = call.arguments.required(0, "block")?;
+    let group = call.group()?;
     let view = selector.find(&*group)?.map(|height| group.header(height)).transpose()?;
     call.answer(&view.flatten().map(|view| Quantity(view.transactions)))
 }

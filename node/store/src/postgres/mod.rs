@@ -203,7 +203,8 @@ impl Store for Postgres {
                 .read(&sql, &[(&first, Type::BYTEA), (&end, Type::BYTEA)])
                 .await?;
             let entries = rows.iter().map(|row| {
-                let (key, value): (&[u8], &[u8]) = (row.try_get(0)?, row.try_get(1)?);
+                let key: &[u8] = row.try_get(0)?;
+                let value: &[u8] = row.try_get(1)?;
                 Ok((key.into(), value.into()))
             });
             connection.explained(entries.collect())
