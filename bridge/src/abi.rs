@@ -38,7 +38,7 @@ sol! {
     }
 
     /// Hyperlane's token router, which sends and receives transfers. On the foreign chain it holds the locked tokens,
-    /// and on the group it is the wrapped token.
+    /// and on the bridged group's chain it is the wrapped token.
     interface Router {
         function transferRemote(uint32 destination, bytes32 recipient, uint256 amount) returns (bytes32);
         function enrollRemoteRouter(uint32 domain, bytes32 router);
@@ -52,8 +52,8 @@ sol! {
 
     interface Lock {
         function initialize(address hook, address ism, address owner);
-        /// Returns the amount that third parties have deposited by using the lock contract as a vault. These tokens do
-        /// not back the wrapped token.
+        /// Returns the amount that third parties have deposited by using the router, which holds the bridge's locked
+        /// tokens, as a vault. These tokens do not back the wrapped token.
         function totalAssets() returns (uint256);
         function allowedRebalancers() returns (address[]);
     }
@@ -112,8 +112,9 @@ sol! {
             uint256 daily;
         }
 
-        /// A signature that an agent publishes for the other agents. `kind` is 0 for a deposit, 1 for a withdrawal and
-        /// 2 for a Safe transaction. `subject` is the transfer's id or the transaction's hash.
+        /// A signature that a bridge agent publishes for the other agents. `kind` is 0 for a deposit, 1 for a
+        /// withdrawal and 2 for a Safe (multi-signature wallet) transaction. `subject` is the transfer's id or the
+        /// transaction's hash.
         struct Entry {
             bytes32 subject;
             uint8 kind;
@@ -131,7 +132,8 @@ sol! {
         function publish(Entry[] entries);
         function configure(Limits limits, bool paused, bool restricted, address[] add, address[] remove);
         function setEra(uint64 era);
-        /// Checks a transfer without making it, and reverts with the reason if the hook would refuse it now.
+        /// Checks a transfer without making it, and reverts with the reason if this hook contract, which enforces the
+        /// bridge's limits, would refuse it now.
         function check(bytes32 recipient, uint256 amount);
         function limits() returns (Limits);
         function left() returns (uint256 toLeave, uint256 toArrive);

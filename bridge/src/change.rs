@@ -77,8 +77,8 @@ impl SafeTransaction {
     }
 }
 
-/// Returns the next Safe transaction that moves the contracts on `side` towards the `desired` settings, or `None` if
-/// they already match. A large change of the allow-list takes several transactions.
+/// Returns the next Safe (multi-signature wallet) transaction that moves the contracts on `side` towards the `desired`
+/// settings, or `None` if they already match. A large change of the allow-list takes several transactions.
 ///
 /// Validators and owners change in one transaction. Pending transfers then need the signatures of the new validators.
 ///

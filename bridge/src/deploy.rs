@@ -109,11 +109,11 @@ fn failure(side: Side, party: Party<'_>) -> String {
     format!("deploy on {side} as {account} (the same command continues from here)")
 }
 
-/// The address of an existing `Founder` contract and the hash of the deployment steps that it has run (zero for none).
-/// `None` if no such contract was found.
+/// The address of an existing `Founder` factory contract and the hash of the deployment steps that it has run (zero for
+/// none). `None` if no such contract was found.
 type Found = Option<(Address, B256)>;
 
-/// Returns those of the `found` `Founder` contracts with which a deployment can be resumed: both if they belong
+/// Returns those of the `found` `Founder` factory contracts with which a deployment can be resumed: both if they belong
 /// together, and otherwise only those that have run no step. The steps include addresses on the other chain, so a
 /// half-finished deployment cannot be paired with a different counterpart.
 fn usable(found: Sides<Found>, charter: &Charter, chain_ids: Sides<u64>) -> Sides<Found> {
@@ -134,7 +134,7 @@ impl Party<'_> {
         deployer.create(nonce).create2_from_code(B256::ZERO, code)
     }
 
-    /// Searches the account's recent transactions for the newest `Founder` contract with the encoded deployment
+    /// Searches the account's recent transactions for the newest `Founder` factory contract with the encoded deployment
     /// parameters `terms`.
     async fn find(&self, terms: &Bytes) -> anyhow::Result<Found> {
         let next = self.client.nonce(self.key.address(), Block::Latest).await?;

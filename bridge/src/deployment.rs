@@ -26,8 +26,8 @@ pub fn domain(chain_id: u64) -> u32 {
 pub struct Contracts {
     pub chain_id: u64,
     pub domain: u32,
-    /// The `Founder` contract, whose address is given in `spec.contracts`. It creates the other contracts, in the order
-    /// of the following fields.
+    /// The `Founder` contract, whose address is given in the Bridge's `spec.contracts`. It creates the other contracts,
+    /// in the order of the following fields.
     pub founder: Address,
     pub safe_code: Address,
     /// The Safe multi-signature wallet that owns the bridge's contracts on this chain.
@@ -85,13 +85,13 @@ pub struct Deployment {
 }
 
 impl Deployment {
-    /// Derives all contract addresses from those of the two `Founder` contracts.
+    /// Derives all contract addresses from those of the two `Founder` factory contracts that create them.
     pub fn new(token: Address, chain_ids: Sides<u64>, founders: Sides<Address>) -> Self {
         let sides = Sides::from_fn(|side| Contracts::new(chain_ids[side], founders[side]));
         Self { token, sides }
     }
 
-    /// Returns the deployment that an agent's configuration describes.
+    /// Returns the deployment that a bridge agent's configuration describes.
     pub fn of(config: &Config) -> Self {
         let chain_ids = Sides::from_fn(|side| config.chains[side].chain_id);
         let founders = Sides::from_fn(|side| config.chains[side].contracts);
@@ -107,7 +107,7 @@ impl Deployment {
     }
 
     /// Returns the call that sends `amount` from the chain `origin` to `recipient` on the other chain. Before a
-    /// deposit, the sender must give the router an ERC-20 allowance.
+    /// transfer from the foreign chain, the sender must give the router an ERC-20 allowance.
     pub fn transfer(&self, origin: Side, recipient: Address, amount: U256) -> Call {
         let function = Router::transferRemoteCall {
             destination: self.sides[origin.other()].domain,
@@ -139,13 +139,15 @@ impl Deployment {
     }
 
     /// Returns the Merkle tree address, root and index of the Hyperlane checkpoint for `message`. This bridge has no
-    /// Merkle tree, and fills them with the origin's mailbox, the destination's epoch and the message's nonce.
+    /// Merkle tree, and fills them with the origin's mailbox, the destination's bridge epoch (the period in which
+    /// transfer signatures stay valid) and the message's nonce.
     fn checkpoint(&self, origin: Side, message: &Message, epoch: u64) -> (B256, B256, [u8; 4]) {
         let tree = self.sides[origin].mailbox.into_word();
         (tree, U256::from(epoch).into(), message.nonce.to_be_bytes())
     }
 
-    /// Returns the digest that validators sign to approve `message` in `epoch`.
+    /// Returns the digest that the bridge's validators sign to approve `message`. It covers `epoch`, a counter that is
+    /// raised to invalidate all earlier signatures.
     pub fn digest(&self, origin: Side, message: &Message, epoch: u64) -> B256 {
         let (tree, root, index) = self.checkpoint(origin, message, epoch);
         let domain = keccak256([&message.origin.to_be_bytes()[..], &tree[..], b"HYPERLANE"].concat());
@@ -168,7 +170,7 @@ impl Deployment {
     }
 
     /// Returns the call that delivers `message`, or `None` if too few of the destination's current validators have
-    /// signed. The caller must have verified `signatures` for the destination's epoch.
+    /// signed. The caller must have verified `signatures` against the digest for `destination.epoch`.
     pub fn delivery(
         &self,
         origin: Side,

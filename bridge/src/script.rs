@@ -29,7 +29,8 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
-    /// Returns the `Founder` contract's running hash of deployment steps after this batch, given the hash `before` it.
+    /// Returns the running hash of deployment steps that the `Founder` factory contract holds after this batch, given
+    /// the hash `before` it.
     pub(crate) fn transcript(&self, before: B256) -> B256 {
         self.steps.iter().fold(before, |transcript, step| {
             let (to, code, data) = match step {
@@ -55,13 +56,14 @@ impl Batch {
     }
 }
 
-/// Returns the creation code of a `Founder` contract, including its constructor arguments.
+/// Returns the creation code of a `Founder` factory contract, including its constructor arguments.
 pub(crate) fn founder_code(deployer: Address, charter: &Bytes) -> Bytes {
     let arguments = (deployer, charter.clone()).abi_encode_params();
     [&artifacts::FOUNDER[..], &arguments].concat().into()
 }
 
-/// Returns the `Founder` contract's running hash of deployment steps before each batch and after the last.
+/// Returns the running hash of deployment steps that the `Founder` factory contract holds before each batch and after
+/// the last.
 pub(crate) fn transcripts(batches: &[Batch]) -> Vec<B256> {
     let after = batches.iter().scan(B256::ZERO, |transcript, batch| {
         *transcript = batch.transcript(*transcript);

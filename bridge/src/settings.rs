@@ -12,21 +12,21 @@ const SIGNERS_MAX: usize = 32;
 /// about 45,000 gas.
 pub(crate) const LIST_STEP: usize = 64;
 
-/// The bridge settings in force on one chain, as read from its contracts.
+/// The bridge's current settings on one chain, as read from its contracts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OnChain {
     /// The accounts that sign transfers, in the order in which a delivery must list their signatures.
     pub validators: Vec<Address>,
     pub threshold: u8,
-    /// The owners of the Safe, in the order of its linked list. Changes made by agents keep them equal to the
-    /// validators.
+    /// The owners of the Safe multi-signature wallet, in the order of its linked list. Changes made by bridge agents
+    /// keep them equal to the validators.
     pub owners: Vec<Address>,
     pub owners_threshold: u8,
     /// The Safe's nonce, which is the number of transactions that it has executed.
     pub safe_nonce: u64,
     pub limits: Limits,
-    /// Whether transfers from this chain may go only to the accounts in `listed`. The agents never enable this on the
-    /// group.
+    /// Whether bridge transfers from this chain may go only to the recipients in `listed`. Declaring an allow-list sets
+    /// this only on the foreign chain, so that withdrawals from the group's chain stay unrestricted.
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
     pub paused: bool,
@@ -34,7 +34,7 @@ pub struct OnChain {
     /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,
-    /// The block in which the mailbox contract was deployed. Searches for the bridge's events start here.
+    /// The block in which the Hyperlane mailbox contract was deployed. Searches for the bridge's events start here.
     pub first_block: u64,
 }
 

@@ -19,7 +19,7 @@ use crate::verify::{VerifyError, verify};
 pub struct Bridge<'a> {
     pub clients: &'a Sides<Client>,
     pub deployment: Deployment,
-    /// The settings in force on each chain when [`Self::open`] was called.
+    /// The bridge's settings on each chain when [`Self::open`] was called.
     pub settings: Sides<OnChain>,
 }
 
@@ -68,7 +68,7 @@ impl<'a> Bridge<'a> {
     }
 
     /// Checks whether a transfer from `origin` would be accepted now. If not, fails with [`Error::Reverted`] and the
-    /// hook contract's reason.
+    /// reason from the contract that enforces the bridge's limits.
     pub async fn check(&self, origin: Side, recipient: Address, amount: U256) -> Result<(), Error> {
         let recipient = recipient.into_word();
         let hook = self.deployment.sides[origin].hook;
@@ -132,7 +132,7 @@ impl<'a> Bridge<'a> {
         Ok(transfer)
     }
 
-    /// Fetches the valid signatures of `message` that the destination's validators have published on the group.
+    /// Fetches the valid signatures of `message` that the destination's validators have published on the group's chain.
     async fn signatures(&self, origin: Side, message: &Message) -> Result<BTreeMap<Address, Signature>, Error> {
         let client = &self.clients.home;
         let address = self.deployment.sides.home.hook;
@@ -166,7 +166,8 @@ impl<'a> Bridge<'a> {
 }
 
 /// Reads the amount locked (on the foreign chain) or the supply of the wrapped token (on the group) at block `at`.
-/// Tokens deposited by using the lock contract as a vault belong to their depositors and are not counted.
+/// Tokens deposited through the locking contract's vault interface, rather than bridged, belong to their depositors and
+/// are not counted.
 pub(crate) async fn held(client: &Client, deployment: &Deployment, side: Side, at: Block) -> Result<U256, Error> {
     let router = deployment.sides[side].router;
     match side {

@@ -88,7 +88,7 @@ impl Reader<'_> {
         )
     }
 
-    /// Verifies that a genuine `Founder` contract ran exactly the expected deployment steps, and returns the
+    /// Verifies that a genuine `Founder` factory contract ran exactly the expected deployment steps, and returns the
     /// deployment's parameters. Comparing code alone would not suffice, because a constructor can hide an owner or an
     /// allowance in storage.
     async fn founding(&self) -> Result<Charter, VerifyError> {

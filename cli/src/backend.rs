@@ -22,7 +22,8 @@ use crate::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
 pub const ABI_FILE_BYTES_MAX: usize = 8 << 20;
 /// The maximum number of ABI files that are read for a namespace. Further files are ignored.
 pub const ABI_FILES_MAX: usize = 500;
-/// The time limit of an administrative request. A node waits for requests in progress before it stops a group.
+/// The time limit of an administrative request to a node. It is long because a node that is told to stop a group first
+/// waits for the requests in progress.
 pub const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The future that an asynchronous backend method returns. It is boxed so that `Backend` can be used as a trait object.
@@ -37,11 +38,11 @@ pub struct AbiFile {
     pub text: anyhow::Result<String>,
 }
 
-/// What is known about a namespace without querying its nodes.
+/// The nodes and accounts of a namespace, as far as they are known without querying any node.
 #[derive(Clone, Debug)]
 pub struct Inventory {
     pub index: NamespaceIndex,
-    /// The consortium's cryptography, or `None` if it has not been recorded yet.
+    /// The consortium's cryptographic algorithms (standard or SM), or `None` if it has not been recorded yet.
     pub edition: Option<Cryptography>,
     /// The nodes that have a configuration here, whether or not they run, sorted by name.
     pub configured: Vec<ConfiguredNode>,
@@ -97,11 +98,11 @@ pub trait Backend: Send + Sync {
     /// Lists the namespace's nodes and accounts without querying any node.
     fn inventory(&self) -> anyhow::Result<Inventory>;
 
-    /// Reads the namespace, and queries all of its nodes and bridge agents concurrently.
+    /// Reads the namespace, and queries all of its nodes and bridge agents (relayers) concurrently.
     fn observe(&self) -> Pending<'_, Observation>;
 
-    /// Checks the platform's own resources for `doctor`: files and processes, or pods and Kubernetes objects.
-    /// `found` holds the findings of the shared checks, so that they need not be repeated.
+    /// Checks the platform's own resources for `doctor`: files and processes, or pods and Kubernetes objects. `found`
+    /// holds the findings of the platform-independent checks, so that they need not be repeated.
     fn examine<'a>(
         &'a self,
         observation: &'a Observation,
@@ -117,11 +118,11 @@ pub trait Backend: Send + Sync {
     /// Even [`Access::Public`] may use administrator credentials, so the method must never come from untrusted input.
     fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value, access: Access) -> Pending<'a, Value>;
 
-    /// Runs the node's program with that node's configuration, and returns whether it succeeded and its standard output.
-    /// Its standard error is forwarded while it runs.
+    /// Runs `althing-node` with `arguments` and the configuration of `node`, and returns whether it succeeded and its
+    /// standard output. Its standard error is forwarded while it runs.
     fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)>;
 
-    /// Reads the private governance key of one of the namespace's own agencies.
+    /// Reads the private key with which `agency` signs governance votes. The agency's keys must be in this namespace.
     fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
 
     /// Reads one entry of a Secret that a user has provided.
@@ -133,10 +134,11 @@ pub trait Backend: Send + Sync {
     /// Reads `contracts/*.json` beside the manifests, or the ConfigMaps with the label `althing.dev/abi`, sorted by name.
     fn abi_files(&self) -> Pending<'_, Vec<AbiFile>>;
 
-    /// Reads the manifests, in YAML, of the bundle that peers have relayed for an agency. They have not been verified.
+    /// Reads the public Agency and Node manifests of another agency, as YAML, which this namespace's nodes have
+    /// received from their peers. They have not been verified.
     fn received<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, Option<String>>;
 
-    /// Reads the applied objects with their statuses. A new namespace has none.
+    /// Reads the objects that have been applied to the namespace, with their statuses. A new namespace has none.
     fn applied(&self) -> Pending<'_, NamespaceManifests>;
 
     /// Applies the manifests in `folder`, which `objects` holds in parsed form.

@@ -125,7 +125,7 @@ impl Default for Command {
 
 #[derive(Debug, Args)]
 pub struct RestoreOptions {
-    /// The stopped nodes
+    /// The nodes to restore, which must be stopped
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<String>,
     /// The group's number [default: each group of the node]

@@ -26,10 +26,11 @@ pub trait Program: Sized {
     type FoundingOptions: Args + Debug;
     /// The additional options of `approvals` and `vote`.
     type VoteOptions: Args + Debug;
-    /// The additional options of commands that run the node's program.
+    /// The additional options of commands that run the `althing-node` executable.
     type NodeOptions: Args + Debug;
 
-    /// Opens the one namespace that a command acts in. It may be empty only for [`Selection::Founding`].
+    /// Opens the one namespace that a command acts in. It may be empty only for the commands that found or join a
+    /// consortium ([`Selection::Founding`]).
     async fn open(&self, selection: Selection<'_, Self>) -> anyhow::Result<Arc<dyn Backend>>;
 
     /// Opens every namespace that `status` and `doctor` report on. `status --watch` calls this repeatedly.

@@ -62,7 +62,7 @@ pub enum Command {
     },
     /// Write a new member's secret credential to a file
     Issue {
-        /// The issuer's secret group key
+        /// The issuer's secret key for group signatures
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
         /// The public text that all members share, such as auditors-2026
@@ -73,7 +73,7 @@ pub enum Command {
     },
     /// Sign as an anonymous member, for groupSigVerify (0x5004)
     GroupSign {
-        /// The member's credential
+        /// The file with the signer's secret credential, as written by issue
         #[arg(long, value_name = "FILE")]
         credential: PathBuf,
         message: String,
@@ -82,14 +82,14 @@ pub enum Command {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum KeyKind {
-    /// For encryption, of 2,048 bits
+    /// A 2,048-bit Paillier encryption key
     Paillier,
-    /// For encryption, of 4,096 bits
+    /// A 4,096-bit Paillier encryption key
     #[value(name = "paillier-4096")]
     Paillier4096,
-    /// For ring signatures
+    /// A key for ring signatures
     Ring,
-    /// For the issuer of credentials
+    /// A key that issues credentials for group signatures
     Group,
 }
 

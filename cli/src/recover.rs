@@ -22,8 +22,8 @@ use crate::backend::{Access, Backend, RunningNode};
 use crate::status::{GroupState, MemberState, NamespaceIndex, NamespaceStatus};
 use crate::terminal::output::{self, Format};
 
-/// The maximum size of a recovery document's file, in bytes. The text form is at most four times as long as the binary
-/// encoding.
+/// The maximum size of a quorum-recovery document's file, in bytes. The text form is at most four times as long as the
+/// binary encoding.
 const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 
 /// The arguments of the `recover` command.
@@ -31,7 +31,7 @@ const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 pub struct RecoverArgs {
     /// The Group that lost its quorum
     group: String,
-    /// The sealers after the recovery: a comma-separated list of Node names or nodeIDs
+    /// The sealers with which the group restarts: a comma-separated list of Node names or nodeIDs
     #[arg(
         long,
         value_name = "NODES",
@@ -39,22 +39,24 @@ pub struct RecoverArgs {
         required_unless_present_any = ["documents", "recorded"]
     )]
     sealers: Vec<String>,
-    /// An existing recovery document to check, and to sign with --as; if given several times, the signatures are merged
+    /// An existing quorum-recovery document to check, and to sign with --as; if given several times, the signatures are
+    /// merged
     #[arg(long = "document", value_name = "FILE", conflicts_with_all = ["sealers", "replaces"])]
     documents: Vec<PathBuf>,
     /// Sign as this agency of yours; may be given several times
     #[arg(long = "as", value_name = "AGENCY")]
     agencies: Vec<String>,
-    /// The digest of an earlier, failed recovery from the same block
+    /// The digest of an earlier, failed quorum recovery from the same block
     #[arg(long, value_name = "DIGEST")]
     replaces: Option<B256>,
-    /// Let your named sealers vote although they have lost their votes, as after a restore from backups
+    /// Let your sealers in the new set vote although their vote logs are lost, as after a restore from backups
     #[arg(long, conflicts_with_all = ["documents", "recorded"])]
     restored: bool,
-    /// Let another agency's sealer vote although it has lost its votes; that agency's `status -o json` shows the value. May be repeated
+    /// Let another agency's sealer vote although its vote log is lost; give the incarnation from its `status -o json`.
+    /// May be repeated
     #[arg(long = "incarnation", value_name = "INCARNATION", conflicts_with_all = ["documents", "recorded"])]
     incarnations: Vec<B256>,
-    /// Print the newest document that the group's chain has recorded, which new nodes need
+    /// Print the newest quorum-recovery document that the group's chain has recorded, which new nodes need
     #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
     recorded: bool,
     /// Continue even if the group seems healthy, a member does not respond, backups have later blocks, or the named sealers seem unable to vote
@@ -68,8 +70,8 @@ type Survivor = (NodeName, ChainView, B256);
 
 /// Returns the running member of a group that has the most blocks, or `None` if there is none.
 ///
-/// Unless `is_forced`, a running member that does not report its state is an error. It may have acknowledged later blocks, which
-/// the recovery would abandon.
+/// Unless `is_forced`, a running member that does not report its state is an error. It may have reported later blocks
+/// to clients, which restarting the group from an earlier block would discard.
 async fn newest_survivor(
     backend: &dyn Backend,
     group: &GroupName,
@@ -96,8 +98,8 @@ async fn newest_survivor(
         .min_by_key(|(_, state, _)| Reverse(state.now.height)))
 }
 
-/// What this namespace knows about the group to recover, including its genesis and the surviving node with the most
-/// blocks.
+/// What this namespace knows about a group that is to be restarted after losing its quorum, including its genesis and
+/// the surviving node with the most blocks.
 struct RecoveryContext {
     index: NamespaceIndex,
     group: GroupName,
@@ -105,8 +107,8 @@ struct RecoveryContext {
     survivor: Survivor,
 }
 
-/// Creates, signs or checks a recovery document, and prints it with the committee weight that has yet to sign. Returns
-/// true on success, even if signatures are missing.
+/// Creates, signs or checks a quorum-recovery document, and prints it with the committee weight that has yet to sign.
+/// Returns true on success, even if signatures are missing.
 ///
 /// # Errors
 ///
@@ -162,8 +164,8 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     Ok(true)
 }
 
-/// Returns the oldest block of the recovered group for which a local node still has receipts. Returns `None` if some
-/// node has the full history, or if no node runs the group.
+/// Returns the oldest block of the group named in `document` for which a local node still has receipts. Returns `None`
+/// if some node has the full history, or if no node runs the group.
 fn first_block(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
     let running = status
         .hosts(document.group)
@@ -172,11 +174,12 @@ fn first_block(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
     firsts.min().filter(|first| *first > 1)
 }
 
-/// Returns the incarnations of the local sealers that `document` names and that abstain because they may have lost
-/// their votes. Listing an incarnation in the document lets that sealer vote again.
+/// Returns the incarnations (random identifiers of vote logs) of this namespace's sealers that the quorum-recovery
+/// `document` names, and that have stopped voting because their logs may have lost votes. Listing an incarnation in the
+/// document lets that sealer vote again.
 ///
-/// Unless `is_forced`, fails if a node has not opened the group yet, because a node that is still being restored may
-/// have the newest block.
+/// Unless `is_forced`, fails if a node has not opened the group's ledger yet, because a node that is still being
+/// restored may have the newest block.
 fn own_incarnations(status: &NamespaceStatus, document: &Recovery, is_forced: bool) -> anyhow::Result<Vec<B256>> {
     let mut incarnations = Vec::new();
     for (node, member) in status.hosts(document.group) {
@@ -192,8 +195,9 @@ fn own_incarnations(status: &NamespaceStatus, document: &Recovery, is_forced: bo
     Ok(incarnations)
 }
 
-/// Checks that a recovery is necessary and safe. Fails if the group is healthy, if former sealers could have forged the
-/// surviving ledger, if backups hold blocks that the recovery would abandon, or if too few of the new sealers can vote.
+/// Checks that it is necessary and safe to restart a group from the block and with the sealers that `document` names.
+/// Fails if the group has a live quorum and is not stalled, if former sealers could have forged the surviving ledger,
+/// if backups hold later blocks, or if too few of the new sealers can vote.
 async fn check_preconditions(
     backend: &dyn Backend,
     document: &Recovery,
@@ -272,7 +276,7 @@ impl RecoveryContext {
         })
     }
 
-    /// Fetches the newest recovery document that the group's chain has recorded. The document is in the first
+    /// Fetches the newest quorum-recovery document that the group's chain has recorded. The document is in the first
     /// transaction of its block.
     async fn recorded(&self, backend: &dyn Backend) -> anyhow::Result<Recovery> {
         let (node, view, _) = &self.survivor;
@@ -294,7 +298,8 @@ impl RecoveryContext {
         rpc::parse_recovery(&answer).with_context(|| format!("read block {} of Node {node}", newest.height))
     }
 
-    /// Creates an unsigned recovery document that continues the chain from the newest block of this namespace's nodes.
+    /// Creates an unsigned quorum-recovery document that continues the chain from the newest block of this namespace's
+    /// nodes.
     fn create(&self, options: &RecoverArgs) -> anyhow::Result<Recovery> {
         let named: Vec<NodeId> = options
             .sealers
@@ -333,8 +338,8 @@ impl RecoveryContext {
         }
     }
 
-    /// Validates a recovery document against the newest block of this namespace's nodes. Whether enough committee
-    /// members have signed is not checked.
+    /// Validates a quorum-recovery document against the newest block of this namespace's nodes. Whether enough
+    /// committee members have signed is not checked.
     fn check(&self, document: &Recovery) -> anyhow::Result<()> {
         let (node, view, block) = &self.survivor;
         let all_seats: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
@@ -372,7 +377,7 @@ impl RecoveryContext {
     }
 }
 
-/// The output of `recover`: a recovery document, and the committee weight that has signed it.
+/// The output of `recover`: a quorum-recovery document, and the committee weight that has signed it.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RecoveryReport {
@@ -381,14 +386,14 @@ struct RecoveryReport {
     height: u64,
     block: B256,
     sealers: Vec<NodeId>,
-    /// The number of the new sealers that must agree on a block.
+    /// The number of sealers that must agree on a block once the group has restarted with its new sealers.
     quorum: usize,
-    /// The total voting weight of the committee members that have signed the document.
+    /// The total voting weight of the committee members that have signed the quorum-recovery document.
     signed: u64,
-    /// The committee weight that must sign before the document is valid.
+    /// The committee weight that must sign before the quorum-recovery document is valid.
     needed: u64,
-    /// The text of the recovery document, as it goes into a Group's `spec.recovery` and a node's `group.N.recovery`
-    /// file.
+    /// The text of the quorum-recovery document, as it goes into a Group's `spec.recovery` and a node's
+    /// `group.N.recovery` file.
     document: String,
 }
 
@@ -407,7 +412,7 @@ impl RecoveryReport {
         })
     }
 
-    /// Describes the document and the signatures that it still needs.
+    /// Describes the quorum-recovery document and the signatures that it still needs.
     fn summary(&self) -> String {
         let lacks = match self.needed.saturating_sub(self.signed) {
             0 => "enough: it counts as soon as the nodes have it, in spec.recovery of the Group of every agency"
@@ -432,8 +437,8 @@ impl RecoveryReport {
         )
     }
 
-    /// Prints the recovery document to standard output and its summary to standard error, so that redirecting the
-    /// output yields a valid file. In JSON format, prints the whole report as one object instead.
+    /// Prints the quorum-recovery document to standard output and its summary to standard error, so that redirecting
+    /// the output yields a valid file. In JSON format, prints the whole report as one object instead.
     fn show(&self, format: Format) -> anyhow::Result<()> {
         match format {
             Format::Json => output::json(self),
@@ -446,8 +451,8 @@ impl RecoveryReport {
     }
 }
 
-/// Reads several copies of one recovery document, and returns the document with the signatures of all copies. Fails if
-/// the files hold different documents.
+/// Reads several copies of one quorum-recovery document, and returns the document with the signatures of all copies.
+/// Fails if the files hold different documents.
 fn merge(files: &[PathBuf], cryptography: Cryptography) -> anyhow::Result<Recovery> {
     let digest = |recovery: &Recovery| recovery::digest(recovery, cryptography);
     let mut merged: Option<Recovery> = None;

@@ -35,7 +35,8 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// Returns the option for the node's program. The path is made absolute, because that program runs in another folder.
+    /// Returns the `--scratch` argument to pass to `althing-node`, if one was given. The path is made absolute, because
+    /// that program runs in another folder.
     pub(crate) fn argument(&self) -> std::io::Result<Option<String>> {
         let folder = self.scratch.as_ref().map(std::path::absolute).transpose()?;
         Ok(folder.map(|folder| format!("--scratch={}", folder.display())))

@@ -90,8 +90,9 @@ const BRIDGES: DeletionGuard = DeletionGuard {
         + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-/// Refuses an update that removes `spec.contracts` from a Bridge. Removing the field would stop the agents, and would
-/// disable both [`BRIDGES`] and the immutability rules of a deployed Bridge.
+/// The admission policy that refuses an update which removes `spec.contracts` from a Bridge. Removing the field would
+/// stop the bridge agents (relayers), and would disable both the deletion protection ([`BRIDGES`]) and the immutability
+/// rules of a deployed Bridge.
 const CONTRACTS: DeletionGuard = DeletionGuard {
     name: "deployed-contracts",
     is_live: "has(oldObject.spec.contracts) && !has(object.spec.contracts)",

@@ -12,7 +12,7 @@ use crate::v1alpha1::{
     NodeLog, NodeP2p, NodeSpec, NodeStorage, Predeploy, Registrar, StateType, StorageEngine,
 };
 
-/// Returns an example Consortium whose chain key the operator generates.
+/// Returns an example Consortium whose root CA key the operator generates.
 pub fn consortium() -> Consortium {
     let registrar = Registrar {
         managed: Some(ManagedRegistrar {

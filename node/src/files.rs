@@ -193,7 +193,8 @@ impl NodeFiles {
         })
     }
 
-    /// Reads `node.nodeid` or the edition's equivalent, if it exists.
+    /// Reads the expected nodeID from `node.nodeid`, or from its equivalent for SM cryptography. Returns `None` if the
+    /// file does not exist.
     fn node_id(&self, config: &NodeConfig) -> Result<Option<NodeId>, FilesError> {
         let file = self.security(config, IdentityFiles::of(config.chain.cryptography).node_id);
         if !file.exists() {
@@ -291,7 +292,7 @@ impl NodeFiles {
         self.group_folder(config).join(format!("group.{group}.recovery"))
     }
 
-    /// Reads a group's recovery file. An unusable file has no effect and is reported by the group.
+    /// Reads a group's quorum-recovery file. An unusable file has no effect and is reported by the group.
     pub fn recovery(&self, config: &NodeConfig, group: GroupId) -> RecoveryFile {
         let file = self.recovery_path(config, group);
         if !file.exists() {
@@ -305,8 +306,8 @@ impl NodeFiles {
         }
     }
 
-    /// Reads a group's genesis, settings, checkpoint and recovery files. The result's external database (`store`) is
-    /// left for the caller to set.
+    /// Reads a group's genesis, settings, checkpoint and quorum-recovery files. The result's external database
+    /// (`store`) is left for the caller to set.
     pub(crate) fn group_spec(
         &self,
         config: &NodeConfig,

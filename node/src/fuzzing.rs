@@ -36,8 +36,8 @@ pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<RecoveredTr
     recover(suite, 1, Arc::new(transaction))
 }
 
-/// Fuzzes the bundle relay with one message from a peer. Every certificate is accepted, so that the input reaches the
-/// signature check.
+/// Fuzzes the relay of agencies' signed public data (bundles) with one message from a peer. Every certificate is
+/// accepted, so that the input reaches the signature check.
 pub fn bundle_message(data: &[u8]) {
     struct Credulous;
     impl bundles::Certifier for Credulous {

@@ -17,16 +17,16 @@ use crate::plan::Identity;
 /// The set of certificates that is used for TLS between RPC clients and nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientSet {
-    /// The certificates that descend from the chain certificate. The agency's key issues the client certificates, and a
-    /// node presents the same certificate to clients and peers.
+    /// The certificates that descend from the root CA certificate. The agency's key issues the client certificates, and
+    /// a node presents the same certificate to clients and peers.
     Chain,
-    /// A separate set on P-256, for the SM edition. The agency's client authority issues the client certificates, and a
-    /// certificate for the RPC listener of each node.
+    /// A separate set on P-256, for the SM (Chinese cryptography) edition. The agency's client authority issues the
+    /// client certificates, and a certificate for the RPC listener of each node.
     Second,
 }
 
 impl ClientSet {
-    /// Returns the set of certificates that RPC clients use in the given edition.
+    /// Returns the set of certificates that RPC clients use in the given cryptographic edition.
     pub const fn of(edition: Cryptography) -> Self {
         match edition {
             Cryptography::Standard => Self::Chain,
@@ -58,22 +58,24 @@ pub struct ListenerFiles {
 }
 
 impl ListenerFiles {
-    /// The folder of the P-256 certificates that a node of the SM edition uses with clients. FISCO's SM nodes use the
-    /// same name.
+    /// The folder of the P-256 certificates that a node of the SM (Chinese cryptography) edition uses with clients.
+    /// FISCO's SM nodes use the same name.
     pub const FOLDER: &'static str = "origin_cert";
-    /// The file names of the P-256 certificates and key that a node of the SM edition uses with clients.
+    /// The file names of the P-256 certificates and key that a node of the SM (Chinese cryptography) edition uses with
+    /// clients.
     pub const SECOND: Self = Self {
         authority: "origin_cert/ca.crt",
         certificate: "origin_cert/node.crt",
         key: "origin_cert/node.key",
     };
 
-    /// The file with the certificate for clients that support only secp256k1. Both editions have it (ADR 0072).
+    /// The file with the certificate for clients that support only secp256k1. Both cryptographic editions have it (ADR
+    /// 0072).
     pub const CHANNEL_CERTIFICATE: &'static str = "channel.crt";
     /// The file with the secp256k1 private key of the channel certificate. The key is generated again if it is lost.
     pub const CHANNEL_KEY: &'static str = "channel.key";
 
-    /// Returns the names of the files that a node's RPC listener uses in the given edition.
+    /// Returns the names of the files that a node's RPC listener uses in the given cryptographic edition.
     pub const fn in_consortium(edition: Cryptography) -> Self {
         match ClientSet::of(edition) {
             ClientSet::Second => Self::SECOND,
@@ -97,7 +99,7 @@ impl NamespaceManifests {
     }
 
     /// Returns the identity of the agency's separate certificate authority for clients. Returns `None` in the standard
-    /// edition, and while the edition is unknown.
+    /// (non-SM) cryptographic edition, and while the edition is unknown.
     pub fn client_authority(&self, agency: &AgencyName) -> Option<Identity> {
         self.client_set(agency.as_str())?.authority(agency)
     }
@@ -115,7 +117,7 @@ impl NamespaceManifests {
         always.into_iter().chain(self.listener(node))
     }
 
-    /// Lists the names of a bridge's agents: one for each local agency in its `spec.signers`.
+    /// Lists the names of a bridge's agents (relayers): one for each local agency in its `spec.signers`.
     pub fn agents_of(&self, bridge: &BridgeName) -> impl Iterator<Item = AgentName> {
         let signers = self.bridges.get(bridge).into_iter().flat_map(|it| &it.spec.signers);
         let agencies = signers.filter_map(|it| self.agencies.get_key_value(it.agency.as_str()));
@@ -129,8 +131,8 @@ impl NamespaceManifests {
         self.listener(node).unwrap_or_else(|| Identity::Node(node.clone()))
     }
 
-    /// Returns the separate identity of the node's RPC listener. Returns `None` in the standard edition, and while the
-    /// edition is unknown.
+    /// Returns the separate identity of the node's RPC listener. Returns `None` in the standard (non-SM) cryptographic
+    /// edition, and while the edition is unknown.
     pub fn listener(&self, node: &NodeName) -> Option<Identity> {
         let agency = &self.nodes.get(node)?.spec.agency;
         self.client_set(agency)?.listener(node)

@@ -157,18 +157,18 @@ pub struct AgentName {
 }
 
 impl AgentName {
-    /// Creates the name of the agent that `agency` runs for `bridge`.
+    /// Creates the name of the agent (relayer) that `agency` runs for `bridge`.
     pub fn new(bridge: BridgeName, agency: AgencyName) -> Self {
         let text = format!("{bridge}.{agency}");
         Self { bridge, agency, text }
     }
 
-    /// Returns the name of the bridge that the agent serves.
+    /// Returns the name of the bridge that the agent (relayer) serves.
     pub const fn bridge(&self) -> &BridgeName {
         &self.bridge
     }
 
-    /// Returns the name of the agency that runs the agent.
+    /// Returns the name of the agency that runs the agent (relayer).
     pub const fn agency(&self) -> &AgencyName {
         &self.agency
     }
@@ -211,7 +211,8 @@ pub struct ChainKeyName {
 }
 
 impl ChainKeyName {
-    /// Creates the name of the consortium's chain key with the given number. Numbers start at 1, and 0 is treated as 1.
+    /// Creates the name of the consortium's root CA key with the given number. Numbers start at 1, and 0 is treated as
+    /// 1.
     pub fn new(consortium: ConsortiumName, number: u16) -> Self {
         let text = match number {
             0 | 1 => consortium.to_string(),
@@ -224,7 +225,7 @@ impl ChainKeyName {
         }
     }
 
-    /// Returns the name of the consortium's initial chain key, number 1.
+    /// Returns the name of the consortium's initial root CA key, number 1.
     pub fn first(consortium: ConsortiumName) -> Self {
         Self::new(consortium, 1)
     }
@@ -234,7 +235,7 @@ impl ChainKeyName {
         &self.consortium
     }
 
-    /// Returns the chain key's number, which starts at 1.
+    /// Returns the root CA key's number, which starts at 1.
     pub const fn number(&self) -> u16 {
         self.number
     }

@@ -178,7 +178,7 @@ fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl
 }
 
 /// Completes the configuration from a Node's manifest with its addresses, ports and folders, the consortium's chain id
-/// and edition, and the revocations.
+/// and cryptographic edition, and the revocations.
 fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()

@@ -12,14 +12,14 @@ use crate::pki::PrivateKey;
 use crate::suite;
 use crate::transaction::SignError;
 
-/// Returns the digest of a recovery document under the edition's hash function. Committee members sign this digest, and
-/// it also identifies the recovery.
+/// Returns the digest of a quorum-recovery document under the edition's hash function. Committee members sign this
+/// digest, and it also identifies the recovery.
 pub fn digest(recovery: &Recovery, cryptography: Cryptography) -> B256 {
     recovery.digest(suite::of(cryptography).hash_fn())
 }
 
-/// Signs a recovery document with an account key, and adds the signature to it. Signing is deterministic (RFC 6979), so
-/// signing again adds nothing.
+/// Signs a quorum-recovery document with an account key, and adds the signature to it. Signing is deterministic (RFC
+/// 6979), so signing again adds nothing.
 ///
 /// # Errors
 ///
@@ -33,7 +33,7 @@ pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> 
     Ok(())
 }
 
-/// Returns the accounts that have signed a recovery document.
+/// Returns the accounts that have signed a quorum-recovery document.
 ///
 /// # Errors
 ///

@@ -4,7 +4,7 @@
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_types::genesis::Cryptography;
 
-/// Returns the hash and signature algorithms of an edition.
+/// Returns the hash and signature algorithms of a cryptographic edition (standard or SM).
 pub const fn of(cryptography: Cryptography) -> &'static dyn Suite {
     match cryptography {
         Cryptography::Standard => &StandardSuite,

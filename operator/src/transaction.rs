@@ -34,7 +34,7 @@ pub struct UnsignedTransaction {
     pub input: Bytes,
 }
 
-/// The error for a transaction or recovery document that cannot be signed.
+/// The error for a transaction or quorum-recovery document that cannot be signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignError {
     /// The key is of the given kind, which is not an account key.

@@ -16,26 +16,31 @@ use super::signature_pool::{SignaturePool, Subject};
 /// The maximum number of transfers that a problem's message lists individually.
 const NAMED_MAX: usize = 3;
 
-/// The state that the checks for deficits and lost blocks keep between steps of the agent.
+/// The state that the bridge agent's safety checks keep between runs. They detect unbacked wrapped tokens, and final
+/// blocks that a chain has lost.
 #[derive(Debug, Default)]
 pub(super) struct Audit {
-    /// For each chain, a block that was read as final and has since disappeared, with the epoch in which that happened.
+    /// For each chain, a block that was read as final and has since disappeared, with the bridge epoch (the period in
+    /// which transfer signatures stay valid) in which that happened.
     pub lost: Sides<Option<(BlockId, u64)>>,
     /// Messages that were delivered but are missing on their origin chain. Maps each id to the time at which this was
     /// first noticed, in milliseconds.
     unknown: BTreeMap<B256, u64>,
 }
 
-/// The result of the safety checks: the token totals, the problems found, and whether a new epoch is due.
+/// The result of the bridge's safety checks: the token totals, the problems found, and whether a new bridge epoch (the
+/// period in which transfer signatures stay valid) should begin.
 #[derive(Debug)]
 pub(super) struct Verdict {
     pub sums: Sums,
     pub problems: Vec<Problem>,
-    /// The chain whose Safe should now begin the epoch that this agency has declared, if any.
+    /// The chain, if any, whose Safe multi-signature wallet should now advance the bridge to the epoch in this agency's
+    /// configuration. A new epoch invalidates all earlier signatures of transfers.
     pub epoch_due: Option<Side>,
 }
 
-/// Evidence that a chain has lost final blocks. Each entry is the epoch in which it appeared and a description.
+/// Evidence that a chain has lost final blocks. Each entry is the bridge epoch (the period in which transfer signatures
+/// stay valid) in which it appeared and a description.
 type Signs = Vec<(u64, String)>;
 
 impl Audit {
@@ -143,7 +148,7 @@ impl Audit {
     }
 }
 
-/// Looks for validators that have published invalid signatures, or signatures of messages that do not exist.
+/// Looks for bridge validators that have published invalid signatures, or signatures of messages that do not exist.
 ///
 /// Returns one problem per offender, and whether this agent has itself signed a message that its origin chain lacks. If
 /// such a message stays missing, and this agent or a threshold of validators has signed it, that is evidence of lost

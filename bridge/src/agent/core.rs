@@ -26,7 +26,8 @@ const RETRY_MS_MAX: u64 = 30_000;
 /// The maximum number of signatures published in one transaction. That many cost about a million gas.
 const ENTRIES_MAX: usize = 200;
 
-/// The agent's state machine: its knowledge of both chains, the published signatures and its pending transactions.
+/// The bridge agent's state machine: its knowledge of both chains, the published signatures and its pending
+/// transactions.
 #[derive(Debug)]
 pub(super) struct Core {
     pub deployment: Deployment,
@@ -35,19 +36,20 @@ pub(super) struct Core {
     pub signature_pool: SignaturePool,
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
-    /// The higher of the two chains' epochs, as of the last step.
+    /// The higher of the bridge epochs in the two chains' contracts, as of the last call of `step`. The epoch is a
+    /// counter that is raised to invalidate all earlier signatures of transfers.
     epoch: u64,
     /// The most recent transfers whose dispatch and delivery are both final, newest first, each with its origin chain.
     settled: VecDeque<(Side, Sent)>,
     /// The time at which each undelivered transfer was first seen to be final, by message id.
     final_ms: BTreeMap<B256, u64>,
     ready_ms: BTreeMap<Purpose, u64>,
-    /// For each action that has failed, the time of its last failure in milliseconds, and the reason if a simulation
-    /// gave one.
+    /// For each action (such as delivering a transfer) that has failed, the time of its last failure in milliseconds,
+    /// and the reason if a simulation gave one.
     failures: BTreeMap<Purpose, (u64, Option<String>)>,
 }
 
-/// The output of one decision step: the new status and the transactions to send.
+/// The output of one run of the bridge agent's decision logic: the new status and the transactions to send.
 #[derive(Debug)]
 pub(super) struct Step {
     pub status: Status,
@@ -86,7 +88,7 @@ impl Core {
     }
 
     /// Records that the chain `side` has lost a block that was read as final, and discards what was read. Transfers
-    /// stop until the block returns or a new epoch begins.
+    /// stop until the block returns or the agencies have reconciled the two chains and begun a new bridge epoch.
     pub(super) fn rewind(&mut self, side: Side) {
         if let Some(anchor) = self.histories[side].anchor.take() {
             self.audit.lost[side].get_or_insert((anchor, self.epoch));
@@ -94,8 +96,9 @@ impl Core {
         self.forget();
     }
 
-    /// Retires the transfers whose dispatch and delivery are both final, and resets the signature pool if the epoch or
-    /// the signers have changed. Call this after reading the chains and before reading the published signatures.
+    /// Stops tracking the transfers whose dispatch and delivery are both final. Also discards the collected signatures
+    /// if the signers or the bridge epoch (the period in which transfer signatures stay valid) have changed. Call this
+    /// after reading the chains and before reading the published signatures.
     pub(super) fn settle(&mut self) {
         let Some(view) = View::of(&self.histories) else { return };
         self.signature_pool.follow(view, self.key.address());
@@ -116,7 +119,8 @@ impl Core {
 
     /// Runs the safety checks and decides what to sign and send. Returns `None` until both chains have been read.
     ///
-    /// The published signatures must have been read up to the newest block in the group's history.
+    /// The caller must first fetch the signatures that bridge agents have published on the group's chain, up to the
+    /// newest block read from it.
     pub(super) fn step(&mut self, config: &Config, now_ms: u64) -> Option<Step> {
         let view = View::of(&self.histories)?;
         let own = self.key.address();
@@ -178,15 +182,16 @@ impl Core {
     }
 }
 
-/// Collects the signatures and contract calls that the agent decides on during one step.
+/// Collects the signatures and contract calls that the bridge agent decides on during one call of `Core::step`.
 struct Plan<'a> {
     core: &'a Core,
     view: View<'a>,
     now_ms: u64,
     turn_ms: u64,
-    /// The actions for which this agent already has a pending transaction.
+    /// The actions (such as delivering a transfer) for which this bridge agent already has a pending transaction.
     carried: BTreeSet<Purpose>,
-    /// All actions that are still needed, whether this agent or another is to perform them.
+    /// All actions (such as delivering a transfer) that are still needed, whether this bridge agent or another is to
+    /// perform them.
     wanted: BTreeSet<Purpose>,
     ready_ms: BTreeMap<Purpose, u64>,
     entries: Vec<Hook::Entry>,
@@ -194,8 +199,8 @@ struct Plan<'a> {
 }
 
 impl Plan<'_> {
-    /// Records that an action is still needed. Returns whether a new transaction may be sent for it: none is pending,
-    /// and none has failed recently.
+    /// Records that an action, such as delivering a transfer, is still needed. Returns whether a new transaction may be
+    /// sent for it: none is pending, and none has failed recently.
     fn want(&mut self, purpose: Purpose) -> bool {
         self.wanted.insert(purpose);
         let failure = self.core.failures.get(&purpose);
@@ -204,8 +209,8 @@ impl Plan<'_> {
         !self.carried.contains(&purpose) && failure.is_none_or(|it| self.now_ms.saturating_sub(it.0) >= pause_ms)
     }
 
-    /// Signs `digest` and queues the signature for publication, unless `signed` already contains this agent's
-    /// signature. `entry` holds the kind, nonce and id of the transfer or Safe transaction.
+    /// Signs `digest` and queues the signature for publication, unless `signed` already contains this bridge agent's
+    /// signature. `entry` holds the kind, nonce and id of the transfer or Safe (multi-signature wallet) transaction.
     fn sign(&mut self, signed: &[(Address, Signature)], entry: (u8, u32, B256), digest: impl FnOnce() -> B256) {
         let (kind, nonce, subject) = entry;
         let key = &self.core.key;
@@ -224,11 +229,12 @@ impl Plan<'_> {
         }
     }
 
-    /// Returns whether an action has the `needed` signatures and it is this agent's turn to submit it.
+    /// Returns whether a delivery or Safe (multi-signature wallet) transaction has the `needed` signatures and this
+    /// bridge agent should submit it now. Also returns false if its own attempt is pending or failed recently.
     ///
-    /// Turns rotate among the agents that have signed, since those are known to have been running. All agents agree on
-    /// the first `needed` signers as soon as there are enough, so these take the first turns. `salt` selects which of
-    /// them starts, to spread the gas cost.
+    /// The agents that have signed, and so are known to have been running, take turns of `turn_ms` each. The first
+    /// `needed` signers go first, because every agent sees the same ones. `salt` selects which of them starts, to
+    /// spread the gas cost.
     fn has_turn(&mut self, purpose: Purpose, signed: &[(Address, Signature)], needed: u8, salt: u64) -> bool {
         let needed = usize::from(needed).max(1);
         if signed.len() < needed {
@@ -318,8 +324,8 @@ impl Plan<'_> {
         }
     }
 
-    /// Turns the queued signatures into calls that publish them on the group. These calls go ahead of deliveries,
-    /// because other agents are waiting for them.
+    /// Turns the queued signatures into calls that publish them on the group's chain. These calls go ahead of
+    /// deliveries, because other bridge agents are waiting for them.
     fn publish(&mut self) {
         let hook = self.core.deployment.sides.home.hook;
         let job = |entries: &[Hook::Entry]| {

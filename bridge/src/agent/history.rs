@@ -16,7 +16,7 @@ use super::reading::{BlockId, Reading, Sent, Snapshot};
 pub(super) struct History {
     /// The newest block that was read.
     pub tip: Option<BlockId>,
-    /// The newest block that was ever read as final. The agent may have signed transfers up to this block.
+    /// The newest block that was ever read as final. The bridge agent may have signed transfers up to this block.
     pub anchor: Option<BlockId>,
     pub snapshot: Option<Snapshot>,
     /// The message ids of all transfers sent from this chain, indexed by nonce.
@@ -31,7 +31,7 @@ pub(super) struct History {
 }
 
 /// The error that the events read from a chain are incomplete: their nonces have a gap, or they do not match the
-/// contracts' message count or epoch.
+/// message count or the epoch number stored in the bridge's contracts.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct EventsMissing;
 
@@ -89,18 +89,21 @@ impl History {
         self.ids.get(nonce as usize) == Some(&id)
     }
 
-    /// Returns the number of the block that began the current epoch, or `None` in the initial epoch.
+    /// Returns the number of the block that began the current bridge epoch (the period in which transfer signatures
+    /// stay valid), or `None` in the initial epoch.
     pub(super) fn epoch_began(&self) -> Option<u64> {
         self.epochs.last().map(|it| it.0)
     }
 
-    /// Returns whether `block` belongs to the current epoch. The block that begins an epoch counts towards the previous
-    /// one, because no signature for the new epoch exists yet.
+    /// Returns whether `block` belongs to the current bridge epoch (the period in which transfer signatures stay
+    /// valid). The block that begins an epoch counts towards the previous one, because no signature for the new epoch
+    /// exists yet.
     pub(super) fn is_in_epoch(&self, block: u64) -> bool {
         self.epoch_began() < Some(block)
     }
 
-    /// Returns the block number of the group's latest recovery from a lost quorum, if it happened in the current epoch.
+    /// Returns the block number of the group's latest restart after losing its quorum, if it happened in the current
+    /// bridge epoch (the period in which transfer signatures stay valid).
     pub(super) fn recovery(&self) -> Option<u64> {
         self.recoveries.last().copied().filter(|block| self.is_in_epoch(*block))
     }

@@ -17,16 +17,17 @@ const WINDOW: usize = 16;
 const FREE_WINDOW: usize = 64;
 /// The highest gas price that a replacement transaction offers, as a multiple of the current market price.
 const PRICE_FACTOR_MAX: u128 = 4;
-/// How many times a pending transaction is broadcast per `Timing::turn_ms`, in case a transaction pool has dropped it.
+/// How many times a pending transaction is broadcast within the interval after which it is replaced
+/// (`Timing::turn_ms`), in case a transaction pool has dropped it.
 const SENDS_PER_TURN: u64 = 6;
 const STUCK_TURNS: u64 = 3;
 /// The gas limit of an empty transaction that only uses up a nonce. Some chains charge more than the usual 21,000.
 const EMPTY_GAS: u64 = 100_000;
-/// The approximate gas needed to deliver a transfer, used to detect that the agent's balance is too low.
+/// The approximate gas needed to deliver a transfer, used to detect that the bridge agent's balance is too low.
 const USUAL_GAS: u64 = 300_000;
 
 /// The action that a transaction performs: publishing a signature, delivering a transfer or executing a Safe
-/// transaction. The hash identifies the transfer or the Safe transaction.
+/// (multi-signature wallet) transaction. The hash identifies the transfer or the Safe transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
     Publish(B256),
@@ -34,7 +35,7 @@ pub(super) enum Purpose {
     Execute(B256),
 }
 
-/// A contract call that the agent wants to simulate and send, with the actions that it performs.
+/// A contract call that the bridge agent wants to simulate and send, with the actions that it performs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Job {
     pub purposes: Vec<Purpose>,
@@ -52,14 +53,14 @@ struct Flight {
     refusal: Option<String>,
 }
 
-/// The agent's pending transactions on one chain, with the account state needed to number and price new ones.
+/// The bridge agent's pending transactions on one chain, with the account state needed to number and price new ones.
 #[derive(Debug)]
 pub(super) struct Outbox {
     chain_id: u64,
     account: Address,
     /// The chain's current gas prices.
     pub market: Fees,
-    /// The nonce of the agent's account in the newest block.
+    /// The nonce of the bridge agent's account in the newest block.
     nonce: u64,
     balance: U256,
     flights: BTreeMap<u64, Flight>,

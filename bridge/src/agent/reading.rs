@@ -1,5 +1,5 @@
-//! The input of the agent's decision logic: the events and contract state in a range of one chain's blocks, as agreed
-//! by the chain's endpoints.
+//! The input of the bridge agent's decision logic: the events and contract state in a range of one chain's blocks, as
+//! agreed by the chain's endpoints.
 
 use alloy_primitives::{B256, U256};
 
@@ -28,7 +28,7 @@ pub(super) struct Events {
     pub sent: Vec<Sent>,
     pub delivered: Vec<(u64, B256)>,
     pub epochs: Vec<(u64, u64)>,
-    /// The numbers of the blocks that record a recovery of the group from a lost quorum.
+    /// The numbers of the blocks that record a restart of the group after it lost its quorum.
     pub recoveries: Vec<u64>,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Events {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Snapshot {
     pub settings: OnChain,
-    /// The total number of messages that the mailbox contract has dispatched.
+    /// The total number of messages that the Hyperlane mailbox contract has dispatched.
     pub sent: u32,
     /// The amount locked (on the foreign chain) or the supply of the wrapped token (on the group).
     pub held: U256,

@@ -1,5 +1,5 @@
-//! Builds the `Status` that the agent serves, from its state after a decision step: problems, chain settings and the
-//! progress of transfers.
+//! Builds the `Status` that the bridge agent serves, from its state after a decision step: problems, chain settings and
+//! the progress of transfers.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -13,7 +13,7 @@ use super::reading::Sent;
 use super::signature_pool::SignaturePool;
 use crate::deployment::Deployment;
 
-/// The parts of the agent's state from which its status is built.
+/// The parts of the bridge agent's state from which its status is built.
 pub(super) struct Report<'a> {
     pub config: &'a Config,
     pub deployment: &'a Deployment,

@@ -15,12 +15,12 @@ use crate::deployment::Deployment;
 use crate::key::Signature;
 
 /// The maximum number of signatures kept per signer for messages that are not found on their origin chain. An honest
-/// signer has such signatures only while this agent's endpoints lag.
+/// signer has such signatures only while this bridge agent's endpoints lag.
 pub(super) const UNKNOWN_MAX: usize = 1024;
-/// The maximum number of signatures of Safe transactions kept per signer. A signer needs one per chain, and publishes
-/// new ones when its manifest changes.
+/// The maximum number of signatures of Safe (multi-signature wallet) transactions kept per signer. A signer needs one
+/// per chain, and publishes new ones when its agency declares different bridge settings.
 const CHANGES_MAX: usize = 8;
-/// The value of `Hook::Entry::kind` that marks the signature of a Safe transaction.
+/// The value of `Hook::Entry::kind` that marks the signature of a Safe (multi-signature wallet) transaction.
 pub(super) const CHANGE: u8 = 2;
 
 /// Returns the value of `Hook::Entry::kind` that marks the signature of a transfer from `origin`.
@@ -43,18 +43,19 @@ struct Held {
     unknown_ms: Option<u64>,
 }
 
-/// The signatures of transfers and Safe transactions that were published on the group in the current epoch.
+/// The signatures of transfers and Safe (multi-signature wallet) transactions that were published on the group's chain
+/// in the current bridge epoch (the period in which transfer signatures stay valid).
 #[derive(Debug, Default)]
 pub(super) struct SignaturePool {
     epoch: u64,
-    /// The accounts whose signatures are kept: the validators and Safe owners of both chains, and this agent.
+    /// The accounts whose signatures are kept: the validators and Safe owners of both chains, and this bridge agent.
     signers: BTreeSet<Address>,
     /// The number of the first block of the group that has not yet been searched for signatures.
     pub next: u64,
     /// The signatures of each transfer, in order of publication.
     transfers: BTreeMap<Subject, Vec<Held>>,
-    /// Each signer's latest signatures of Safe transactions, newest first: position in the order of publication,
-    /// transaction hash and signature.
+    /// Each signer's latest signatures of Safe (multi-signature wallet) transactions, newest first: position in the
+    /// order of publication, transaction hash and signature.
     changes: BTreeMap<Address, VecDeque<(u64, B256, Signature)>>,
     position: u64,
     unknown: BTreeMap<Address, usize>,
@@ -64,8 +65,9 @@ pub(super) struct SignaturePool {
 }
 
 impl SignaturePool {
-    /// Resets the pool if the epoch or the set of signers has changed. The epoch's blocks are then searched again,
-    /// because a new signer may have published in blocks that were already read.
+    /// Discards the collected signatures if the bridge epoch (the period in which transfer signatures stay valid) or
+    /// the set of signers has changed. The epoch's blocks are then searched again, because a new signer may have
+    /// published in blocks that were already read.
     pub(super) fn follow(&mut self, view: View<'_>, own: Address) {
         let settings = Side::BOTH.map(|side| &view.snapshots[side].settings);
         let accounts = settings.iter().flat_map(|it| it.validators.iter().chain(&it.owners));
@@ -81,8 +83,8 @@ impl SignaturePool {
         }
     }
 
-    /// Returns the accounts whose signatures should be read: all signers that have not misbehaved. The agent's `own`
-    /// account is never excluded, or it would republish its signatures for ever.
+    /// Returns the accounts whose signatures should be read: all signers that have not misbehaved. The bridge agent's
+    /// `own` account is never excluded, or it would republish its signatures for ever.
     pub(super) fn senders(&self, own: Address) -> Vec<Address> {
         let heeded = |signer: &Address| *signer == own || !self.muted.contains_key(signer);
         self.signers.iter().copied().filter(heeded).collect()
@@ -169,8 +171,8 @@ impl SignaturePool {
         valid.map(|it| (it.signer, it.signature)).collect()
     }
 
-    /// Returns the valid signatures that `accounts` have published for the Safe transaction `hash`, in order of
-    /// publication.
+    /// Returns the valid signatures that `accounts` have published for the Safe (multi-signature wallet) transaction
+    /// `hash`, in order of publication.
     pub(super) fn approvals(&self, hash: B256, accounts: &[Address]) -> Vec<(Address, Signature)> {
         let valid = |signer: &Address| {
             let mut last = self.changes.get(signer)?.iter();

@@ -1,5 +1,5 @@
 //! Estimates gas and fees, and sends transactions and waits for their receipts on behalf of interactive commands. The
-//! agent manages its nonces and replacements itself, in `agent::outbox`.
+//! bridge agent manages its nonces and replacements itself, in `agent::outbox`.
 
 use std::time::Duration;
 

@@ -17,18 +17,19 @@ use crate::Sides;
 pub struct Config {
     /// The name of the Bridge, for messages and metrics.
     pub bridge: String,
-    /// The name of the agent's own agency.
+    /// The name of the bridge agent's own agency.
     pub agency: String,
-    /// The agent's secp256k1 key, as PKCS #8 in PEM.
+    /// The bridge agent's secp256k1 key, as PKCS #8 in PEM.
     pub key_file: PathBuf,
     pub chains: Sides<Chain>,
     /// The ERC-20 token on the foreign chain.
     pub token: Address,
-    /// The owners and threshold with which this agency accepts the bridge to have been deployed. Defaults to the
-    /// signers and threshold in `settings`.
+    /// The initial owners and threshold of the bridge's multi-signature wallets that this agency trusts. Defaults to
+    /// the signers and threshold in `settings`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founding: Option<Founding>,
-    /// The settings that this agency declares. Those in the contracts stay in force until enough agents have signed the change.
+    /// The bridge settings that this agency wants. The contracts keep their current settings until enough agencies'
+    /// bridge agents have signed the change.
     pub settings: Settings,
     /// The bridge epoch that this agency declares (spec/bridge.md 5). It starts at 0, and is incremented each time the
     /// agencies reconcile the chains after a loss of final blocks.
@@ -45,7 +46,7 @@ pub struct Chain {
     /// The chain id, which every endpoint must report.
     pub chain_id: u64,
     pub endpoints: Endpoints,
-    /// The rule for when a block of this chain is final. It is `Depth(0)` for a group.
+    /// The rule for when a block of this chain is final. It is `Depth(0)` for a group, whose blocks are final at once.
     pub finality: Finality,
     /// The address of the `Founder` contract on this chain, from `spec.contracts`. The addresses of the bridge's other
     /// contracts are derived from it.
@@ -56,7 +57,7 @@ pub struct Chain {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum Endpoints {
-    /// The chain is a group, and these are the agency's own nodes. The agent believes any one of them.
+    /// The chain is a group, and these are the agency's own nodes. The bridge agent believes any one of them.
     Nodes {
         /// The nodes' JSON-RPC URLs, such as `https://node-0.trade:8545/group/1`.
         urls: Vec<String>,
@@ -67,12 +68,12 @@ pub enum Endpoints {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         tokens: Vec<PathBuf>,
     },
-    /// A file with a URL on each line. The agent believes an answer that more than half of them give. Such URLs may hold API keys, so
-    /// messages name them by their position.
+    /// A file with a URL on each line. The bridge agent believes an answer that more than half of them give. Such URLs
+    /// may hold API keys, so messages name them by their position.
     File(PathBuf),
 }
 
-/// The PEM files with which the agent connects to nodes whose RPC uses TLS.
+/// The PEM files with which the bridge agent connects to nodes whose RPC uses TLS.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientTls {
@@ -105,15 +106,15 @@ pub struct Settings {
     pub threshold: u8,
     #[serde(default)]
     pub limits: Limits,
-    /// The accounts on the group that may receive deposits. Without a list, all may.
+    /// The accounts on the group that may receive tokens over the bridge. Without a list, all may.
     #[serde(default)]
     pub allow_list: Option<BTreeSet<Address>>,
     #[serde(default)]
     pub paused: bool,
 }
 
-/// The owners and threshold with which a bridge was deployed. They must be trusted permanently, because a threshold of
-/// them could have installed a back door that no later change removes.
+/// The owners and threshold with which a bridge's multi-signature wallets were deployed. They must be trusted
+/// permanently, because a threshold of them could have installed a back door that no later change removes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Founding {
@@ -130,14 +131,14 @@ impl Founding {
         }
     }
 
-    /// Returns whether trusting `self` implies trusting the initial owners `found`: their threshold is no lower, and
-    /// they include no other accounts.
+    /// Returns whether trusting `self` implies trusting a bridge's initial multi-signature owners `found`: their
+    /// threshold is no lower, and they include no other accounts.
     pub fn admits(&self, found: &Self) -> bool {
         found.threshold >= self.threshold && found.accounts.is_subset(&self.accounts)
     }
 }
 
-/// An agency that signs, and the account of its agent.
+/// An agency that signs the bridge's transfers, and the account of its agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Signer {
@@ -157,14 +158,14 @@ pub struct Limits {
     pub per_day: Option<U256>,
 }
 
-/// The agent's intervals and timeouts, in milliseconds. They do not affect safety.
+/// The bridge agent's intervals and timeouts, in milliseconds. They do not affect safety.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct Timing {
     /// The pause between two polls of the chains.
     pub poll_ms: u64,
-    /// How long one agent has to deliver a transfer before the next agent tries. A transaction that is pending for this
-    /// long is also replaced.
+    /// How long one bridge agent has to deliver a transfer before the next agent tries. A transaction that is pending
+    /// for this long is also replaced.
     pub turn_ms: u64,
     /// How long an inconsistency between the chains must last before it is reported. A lagging endpoint causes brief
     /// inconsistencies.

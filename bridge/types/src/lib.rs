@@ -24,15 +24,15 @@ pub use status::{ChainStatus, Change, Side, Sides, Stage, Status, Sums, Token, T
 pub const PROGRAM: &str = "althing-bridge";
 /// The name of the file with a [`Config`].
 pub const CONFIG_FILE: &str = "agent.json";
-/// The agent's port in a pod. It serves `/livez`, `/metrics` and [`STATUS_PATH`] over plain HTTP.
+/// The bridge agent's port in a pod. It serves `/livez`, `/metrics` and [`STATUS_PATH`] over plain HTTP.
 pub const PORT: u16 = 9100;
-/// The HTTP path at which the agent serves its [`Status`].
+/// The HTTP path at which the bridge agent serves its [`Status`].
 pub const STATUS_PATH: &str = "/status";
 /// The maximum size of a [`Status`] encoded as JSON, in bytes.
 pub const STATUS_BYTES_MAX: usize = 1 << 20;
 
-/// Returns the command-line arguments for starting [`PROGRAM`]. The agent logs to standard error, writes no files and
-/// exits on SIGTERM.
+/// Returns the command-line arguments for starting [`PROGRAM`]. The bridge agent logs to standard error, writes no
+/// files and exits on SIGTERM.
 pub fn arguments(config_file: &str, listen: SocketAddr) -> Vec<String> {
     ["--config", config_file, "--listen", &listen.to_string()]
         .map(str::to_owned)

@@ -1,8 +1,8 @@
-//! The faults that an agent reports.
+//! The faults that a bridge agent reports.
 
 use serde::{Deserialize, Serialize};
 
-/// A fault that the agent reports, with a description and a remedy. The texts never contain an endpoint's URL.
+/// A fault that the bridge agent reports, with a description and a remedy. The texts never contain an endpoint's URL.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
     pub cause: Cause,
@@ -12,16 +12,16 @@ pub struct Problem {
     pub remedy: String,
 }
 
-/// The kinds of fault that an agent reports, ordered from most to least severe.
+/// The kinds of fault that a bridge agent reports, ordered from most to least severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Cause {
     /// The locked tokens do not cover the wrapped tokens and the undelivered transfers.
     Deficit,
     /// A chain has lost final blocks, and the agencies have not yet reconciled the two chains.
     Unreconciled,
-    /// The contracts are missing, or their code or wiring is not that of a bridge.
+    /// The contracts are missing, or their code or references to each other are not those of a bridge.
     WrongContracts,
-    /// The agent's configuration file, or a file that it refers to, is unreadable or invalid.
+    /// The bridge agent's configuration file, or a file that it refers to, is unreadable or invalid.
     BadConfig,
     /// The endpoints serve a chain with another id.
     WrongChain,
@@ -29,19 +29,19 @@ pub enum Cause {
     EndpointsDisagree,
     /// Too few endpoints answer.
     Unreachable,
-    /// The agent has not yet read both chains, or one of them lags.
+    /// The bridge agent has not yet read both chains, or one of them lags.
     CatchingUp,
-    /// The contracts do not list the agent's account as a validator.
+    /// The contracts do not list the bridge agent's account as a validator.
     NotASigner,
-    /// The agent's account cannot pay for a transaction.
+    /// The bridge agent's account cannot pay for a transaction.
     NoGas,
-    /// A chain refuses the agent's transactions, or does not include them.
+    /// A chain refuses the bridge agent's transactions, or does not include them.
     TransactionsStuck,
     /// A signer published a signature that is invalid, or for a transfer that does not exist.
     FalseSignature,
-    /// An endpoint fails, is slow or is outvoted, and the others suffice.
+    /// A JSON-RPC endpoint fails, is slow or contradicts the majority, but enough others work.
     EndpointFaulty,
-    /// The destination refuses a signed transfer for now.
+    /// The destination chain refuses a signed transfer for now.
     Undeliverable,
 }
 
@@ -84,12 +84,12 @@ impl Cause {
         }
     }
 
-    /// Returns whether a problem with this cause stops the agent from signing transfers.
+    /// Returns whether a problem with this cause stops the bridge agent from signing transfers.
     pub fn stops(self) -> bool {
         self <= Self::NotASigner
     }
 
-    /// Returns whether this cause is only a warning, so that the agent keeps working and stays ready.
+    /// Returns whether this cause is only a warning, so that the bridge agent keeps working and stays ready.
     pub fn is_warning(self) -> bool {
         self >= Self::FalseSignature
     }

@@ -1,4 +1,4 @@
-//! The agent's answer to `GET /status`. Amounts are in the token's smallest unit.
+//! The bridge agent's answer to `GET /status`. Amounts are in the token's smallest unit.
 
 use std::ops::{Index, IndexMut};
 
@@ -98,15 +98,16 @@ impl<T> IndexMut<Side> for Sides<T> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Status {
-    /// The agent's account, on both chains.
+    /// The bridge agent's account, on both chains.
     pub account: Address,
-    /// The agent's current problems, most severe first. An agent that is starting reports [`Cause::CatchingUp`].
+    /// The bridge agent's current problems, most severe first. An agent that is starting reports [`Cause::CatchingUp`].
     pub problems: Vec<Problem>,
     /// The bridged token. Like `chains` and `sums`, it is `None` until both chains have been read.
     pub token: Option<Token>,
     pub chains: Option<Sides<ChainStatus>>,
     pub sums: Option<Sums>,
-    /// The pending changes of settings: one for each chain whose contracts differ from this agency's manifest.
+    /// The pending changes of the bridge's settings: one for each chain whose contracts differ from this agency's
+    /// manifest.
     pub changes: Vec<Change>,
     /// Up to [`Status::TRANSFERS_MAX`] transfers: the undelivered ones, oldest first, followed by recently delivered
     /// ones, newest first.
@@ -117,7 +118,7 @@ impl Status {
     /// The maximum number of transfers that a status lists.
     pub const TRANSFERS_MAX: usize = 50;
 
-    /// Returns the most severe problem that is not merely a warning. The agent is ready if there is none.
+    /// Returns the most severe problem that is not merely a warning. The bridge agent is ready if there is none.
     pub fn obstacle(&self) -> Option<&Problem> {
         self.problems.iter().find(|problem| !problem.cause.is_warning())
     }
@@ -140,7 +141,7 @@ pub struct Token {
     pub decimals: u8,
 }
 
-/// The status of the bridge on one chain: contract addresses, block heights and the settings in force.
+/// The status of the bridge on one chain: contract addresses, block heights and the current settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ChainStatus {
@@ -155,14 +156,14 @@ pub struct ChainStatus {
     pub head: u64,
     pub final_height: u64,
     pub finality: Finality,
-    /// The balance of the agent's account, in wei. It needs none on a group.
+    /// The balance of the bridge agent's account, in wei. It needs none on a group.
     pub gas_balance: U256,
     pub validators: Vec<Address>,
     pub threshold: u8,
     pub limits: Limits,
     /// The amount that can still be delivered to this chain under the daily limit. `None` if there is no such limit.
     pub left_today: Option<U256>,
-    /// Whether only listed accounts may receive transfers that begin here.
+    /// Whether only listed accounts may receive bridge transfers sent from this chain.
     pub has_allow_list: bool,
     pub paused: bool,
     /// The bridge's current epoch on this chain. It increases when the agencies reconcile the chains after a loss of
@@ -174,8 +175,8 @@ pub struct ChainStatus {
     pub under_way: u64,
 }
 
-/// The totals with which the agent checks that the wrapped token is fully backed: `locked` must be at least `supply`
-/// plus `under_way`.
+/// The totals with which the bridge agent checks that the wrapped token is fully backed: `locked` must be at least
+/// `supply` plus `under_way`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Sums {
@@ -194,8 +195,8 @@ impl Sums {
     }
 }
 
-/// A pending change of the bridge's settings on one chain: the next Safe transaction that this agency's manifest calls
-/// for.
+/// A pending change of the bridge's settings on one chain: the next Safe (multi-signature wallet) transaction that this
+/// agency's manifest calls for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Change {
@@ -214,7 +215,8 @@ impl Change {
     }
 }
 
-/// A deposit or a withdrawal.
+/// A token transfer over the bridge: a deposit from the foreign chain to the group, or a withdrawal in the other
+/// direction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Transfer {
@@ -230,8 +232,8 @@ pub struct Transfer {
     pub stage: Stage,
     /// The destination's validators that have signed the transfer. Empty once it is delivered.
     pub signers: Vec<Address>,
-    /// The call data that delivers the transfer, which anybody may send to the destination's mailbox contract. Present
-    /// only in the stage `Deliverable`.
+    /// The call data that delivers the transfer, which anybody may send to the destination's Hyperlane mailbox
+    /// contract. Present only in the stage `Deliverable`.
     pub delivery: Option<Bytes>,
 }
 

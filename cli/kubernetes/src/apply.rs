@@ -1,4 +1,4 @@
-//! Applies the manifests of the founding commands by server-side apply.
+//! Applies the manifests of the commands that create or join a consortium, such as `init`, by server-side apply.
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use anyhow::{Context, anyhow};
@@ -11,7 +11,7 @@ use crate::snapshot::describe_api_error;
 
 /// Applies the objects, after a dry run of all of them.
 ///
-/// Conflicts are not forced: a field that was patched on the cluster differs from the folder, and its owner must resolve that.
+/// Conflicts are not forced: if another field manager has set a field to a different value, the user must resolve that.
 pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -> anyhow::Result<()> {
     let kinds = [
         ApiResource::erase::<Consortium>(&()),

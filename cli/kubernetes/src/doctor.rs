@@ -66,8 +66,8 @@ fn is_about(snapshot: &NamespaceSnapshot, finding: &Finding, object: &ObjectRef)
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([',', ' ']))
 }
 
-/// Returns whether a finding derived from a status `condition` duplicates the `shared` finding, which the
-/// platform-independent checks made about the same object.
+/// Returns whether two `doctor` findings about one object report the same problem. `condition` comes from a Kubernetes
+/// status condition, and `shared` from the platform-independent checks.
 fn repeats(condition: &Finding, shared: &Finding) -> bool {
     let Symptom::Condition {
         reason: Some(reason),

@@ -78,7 +78,7 @@ impl Extras {
 }
 
 /// Reads the PEM certificate of `identity` from its Secret. Returns `None` if there is none, for example because the
-/// consortium's cryptographic edition does not use that identity.
+/// consortium's cryptographic edition (standard or SM) does not use that identity.
 async fn certificate(api: &Api<Secret>, identity: &Identity) -> Result<Option<String>, kube::Error> {
     let Some(name) = names::certificate_secret(identity) else {
         return Ok(None);

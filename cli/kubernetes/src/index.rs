@@ -11,7 +11,8 @@ use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::inspect::first;
 use althing_types::{Address, NodeId};
 
-/// Indexes the namespace's nodes, accounts, declared changes and the requests of other agencies.
+/// Builds an index of the namespace's nodeIDs and governance accounts, and of the governance changes that its manifests
+/// declare or other agencies request.
 pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let external = node.spec.external.as_ref().and_then(|facts| facts.node_id.as_ref());
@@ -47,8 +48,8 @@ pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
     }
 }
 
-/// Returns the governance changes that agencies request in their bundles, by group. Requests without a valid signature
-/// are ignored.
+/// Returns the governance changes that agencies request in the signed data that they exchange, by group. Requests
+/// without a valid signature are ignored.
 fn requested_changes(
     manifests: &NamespaceManifests,
     nodes: &BTreeMap<NodeName, NodeId>,

@@ -26,7 +26,7 @@ const LEASE_AGE_MAX: SignedDuration = SignedDuration::from_secs(25);
 
 const UNCHECKED: &str = "the age of the conditions is not known: neither the operator's Lease nor a node can be read";
 
-/// The state of the operator that has claimed a namespace.
+/// The state of the operator that is responsible for a namespace.
 pub(crate) enum OperatorStatus {
     Leading,
     /// No operator is working on the namespace. The string describes the evidence.

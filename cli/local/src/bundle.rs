@@ -1,5 +1,5 @@
-//! Exports and imports bundles on this machine. Manifests are in a folder, statuses and genesis documents in the state directory. An import
-//! writes files into the folder.
+//! Exports and imports bundles (files of agencies' certificates and addresses) on this machine. Manifests are in a
+//! folder, statuses and genesis documents in the state directory. An import writes files into the folder.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,7 +19,8 @@ use serde_json::Value;
 use crate::args::GlobalArgs;
 use crate::{state, up};
 
-/// The subcommands that export, inspect, compare and import bundles, working on a folder of manifests.
+/// The subcommands that export, inspect, compare and import bundles (files of agencies' certificates and addresses),
+/// working on a folder of manifests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
@@ -63,7 +64,8 @@ pub(crate) struct FolderArgs {
     namespace: Option<String>,
 }
 
-/// Runs a `bundle` subcommand. Returns `false` if the bundle is incomplete, invalid or refused.
+/// Runs a `bundle` subcommand. Returns `false` if the bundle (a file of agencies' certificates and addresses) is
+/// incomplete, invalid or refused.
 pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
     match command {
         Command::Export { args, location } => export(global, location, args),
@@ -73,7 +75,8 @@ pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool
     }
 }
 
-/// Exports a bundle to standard output. Returns `false` if some data had to be omitted.
+/// Exports a bundle (a file of agencies' certificates and addresses) to standard output. Returns `false` if some data
+/// had to be omitted.
 fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyhow::Result<bool> {
     let (local, known) = read_manifests(global, location)?;
     export::check_names(&known, args)?;
@@ -84,13 +87,15 @@ fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyh
     export::write(&documents, &notes, &origin, global.output)
 }
 
-/// Prints the changes that importing a bundle would make. Returns `false` if any object would be refused.
+/// Prints the changes that importing a bundle (a file of agencies' certificates and addresses) would make. Returns
+/// `false` if any object would be refused.
 fn compare(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
     let (_, known) = read_manifests(global, location)?;
     plan_import(&known, args)?.print_diff(global.output)
 }
 
-/// Imports a bundle into the folder of manifests. If any object is refused, writes nothing and returns `false`.
+/// Imports a bundle (a file of agencies' certificates and addresses) into the folder of manifests. If any object is
+/// refused, writes nothing and returns `false`.
 fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
     ensure!(
         location.folder.is_dir(),
@@ -153,8 +158,8 @@ fn read_genesis_documents(
     found
 }
 
-/// Returns the new content of each file that an import changes. A file's other objects are kept, because absence from a
-/// bundle does not mean deletion.
+/// Returns the new content of each manifest file that `bundle import` changes. A file's other objects are kept, because
+/// absence from the imported bundle does not mean deletion.
 fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::Result<BTreeMap<PathBuf, String>> {
     let mut all: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
     for document in written {

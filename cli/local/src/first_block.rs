@@ -30,8 +30,8 @@ pub(crate) async fn send(client: &NodeClient, genesis: &Genesis, height: u64) ->
 }
 
 /// Sends a transaction that only reads the governance contract, signed with an agency's governance `key`, so that the
-/// group produces a block. A group that restricts senders still accepts it if the agency has a committee seat or
-/// maintains a permission list.
+/// group produces a block. A group that restricts senders still accepts it if the agency is on the governance committee
+/// or maintains a permission list.
 pub(crate) async fn send_as(
     client: &NodeClient,
     genesis: &Genesis,

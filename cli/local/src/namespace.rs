@@ -49,7 +49,8 @@ pub(crate) struct LocalBackend {
     source: Option<PathBuf>,
     /// The path of the `althing-node` executable, if it was given with `--node-binary`.
     pub(crate) node_binary: Option<PathBuf>,
-    /// The settings and the time limit for applying manifests. Only the founding commands have them.
+    /// The settings and the time limit for applying manifests. Only the commands that create or join a consortium, such
+    /// as `init`, have them.
     pub(crate) apply: Option<(LocalSettings, Duration)>,
     pub(crate) http: althing_client::http::Client,
     manifests: Mutex<Option<(Versions, Declared)>>,
@@ -303,8 +304,8 @@ impl LocalBackend {
     }
 }
 
-/// Reads the nodeIDs and governance accounts of a namespace from the state directory. The index's declared and
-/// requested changes are left empty.
+/// Reads the nodeIDs and governance accounts of a namespace from the state directory. The index's lists of governance
+/// changes are left empty.
 pub(crate) fn read_index(local: &LocalView, namespace: &Namespace) -> anyhow::Result<NamespaceIndex> {
     let nodes = local.processes(namespace)?.into_iter().map(|node| node.process);
     let mut index = NamespaceIndex {

@@ -28,7 +28,7 @@ pub(crate) struct NamespaceOptions {
 pub(crate) struct VoteOptions {
     #[command(flatten)]
     namespace: NamespaceOptions,
-    /// The manifests whose declared changes count beside those that have votes [default: those of the last up]
+    /// The manifests to read proposed governance changes from [default: those of the last up]
     #[arg(short, long, value_name = "DIR")]
     file: Option<PathBuf>,
 }
@@ -103,7 +103,8 @@ impl Program for GlobalArgs {
     }
 }
 
-/// Opens the namespace of the folder of manifests, which need not exist in the state directory yet.
+/// Opens the backend for a command that creates or joins a consortium. It uses the namespace of the command's folder of
+/// manifests, which need not exist in the state directory yet.
 fn open_for_founding(global: &GlobalArgs, common: &Common<FoundingOptions>) -> anyhow::Result<LocalBackend> {
     let options = &common.options;
     let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);

@@ -20,7 +20,8 @@ pub(super) enum Closure {
 }
 
 impl Closure {
-    /// Determines why the bridge is closed, from both chains and the agents' reports. Returns `None` if it is open.
+    /// Determines why the bridge is closed to new transfers, from both chains and the reports of the bridge agents
+    /// (relayers). Returns `None` if it is open.
     pub(super) async fn find(context: &BridgeContext, bridge: &Bridge<'_>) -> anyhow::Result<Option<Self>> {
         let minted = bridge.amounts(Side::Home).await?.held;
         let locked = bridge.amounts(Side::Foreign).await?.held;
@@ -31,10 +32,11 @@ impl Closure {
         Ok(Self::of(context.stop, is_short, paused))
     }
 
-    /// Selects the most serious reason for closure, or `None` if the bridge is open.
+    /// Selects the most serious reason to refuse new transfers, or `None` if the bridge is open.
     ///
-    /// `stop` is the agents' verdict if they have stopped transfers. `is_short` means that fewer tokens are locked than
-    /// minted. `paused` holds the pause flags of the foreign chain and of the group, in that order.
+    /// `stop` is the verdict of the bridge agents (relayers) if they have stopped transfers. `is_short` means that
+    /// fewer tokens are locked than minted. `paused` holds the pause flags of the foreign chain and of the group, in
+    /// that order.
     fn of(stop: Option<BridgeVerdict>, is_short: bool, paused: [bool; 2]) -> Option<Self> {
         if is_short || stop == Some(BridgeVerdict::Deficit) {
             return Some(Self::Deficit);

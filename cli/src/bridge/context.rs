@@ -39,19 +39,20 @@ pub(super) struct Choice {
     foreign_url: Option<String>,
 }
 
-/// The maximum number of attempts for each request to a node. The backend's timeout is short because it is chosen for
-/// `status`, and every request of the `bridge` commands is safe to repeat.
+/// The maximum number of attempts for each request to a node. Retries make up for the short request timeout, which is
+/// chosen for the `status` command, and every request of the `bridge` commands is safe to repeat.
 const ATTEMPTS: usize = 3;
 
 /// The context of a `bridge` command: the selected Bridge's validated manifest, and clients for its two chains.
 pub(super) struct BridgeContext {
     pub declared: ValidatedBridge,
-    /// The accounts with which the bridge agents sign, by agency name. Agencies whose account is not known yet are
-    /// omitted.
+    /// The accounts with which the bridge agents (relayers) sign, by agency name. Agencies whose account is not known
+    /// yet are omitted.
     pub accounts: BTreeMap<String, Address>,
     pub clients: Sides<Client>,
     pub program: &'static str,
-    /// The bridge's state as reported by this namespace's agents, if that state prevents the delivery of transfers.
+    /// The bridge's state as reported by this namespace's bridge agents (relayers), if that state prevents the delivery
+    /// of transfers.
     pub stop: Option<BridgeVerdict>,
 }
 
@@ -117,8 +118,8 @@ impl BridgeContext {
         })
     }
 
-    /// Returns the settings in the Bridge's manifest, completed with each signer's account. Fails if an account is not
-    /// known yet.
+    /// Returns the settings in the Bridge's manifest, completed with the account of each agency that signs transfers.
+    /// Fails if an account is not known yet.
     pub(super) fn settings(&self) -> anyhow::Result<Settings> {
         let signer = |agency: String| {
             let account = *self.accounts.get(&agency).with_context(|| {

@@ -164,7 +164,8 @@ fn read_key(file: &Path) -> anyhow::Result<Key> {
     read().with_context(|| format!("read the key in {}", file.display()))
 }
 
-/// Tokens for a mistyped address are lost, so capitals must be those of its checksum (EIP-55).
+/// Parses the recipient address of a transfer. Fails if its capitalisation contradicts its EIP-55 checksum, because
+/// tokens sent to a mistyped address are lost.
 fn recipient(text: &str) -> Result<Address, &'static str> {
     let address = text.parse().map_err(|_| "expected 0x and 40 hex digits")?;
     (!is_mistyped(address, text))

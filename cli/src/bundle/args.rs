@@ -19,8 +19,8 @@ pub struct ExportArgs {
 }
 
 impl ExportArgs {
-    /// Returns the arguments that export `group` and all of this namespace's agencies, with their signatures of its
-    /// genesis.
+    /// Returns the `bundle export` arguments that export `group` and all of this namespace's agencies, with their
+    /// signatures of its genesis.
     pub fn of_group(group: &str) -> Self {
         Self {
             agencies: vec![],

@@ -17,18 +17,19 @@ use super::args::ExportArgs;
 use super::facts::{external_agency, external_node, unknown_address};
 use crate::terminal::output::{self, Format};
 
-/// The text by which a PEM private key is recognised. A bundle must never contain it.
+/// The text by which a PEM private key is recognised. Manifests exported for other agencies must never contain it.
 pub(crate) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 
 /// The canonical text of each group's genesis document, by group name.
 pub type GenesisDocuments = BTreeMap<GroupName, String>;
 
-/// The maximum size in bytes of a genesis document in a bundle, as set by the Agency's schema. A longer document is
-/// omitted, which is safe because agencies compare the hash and use the document only to explain a mismatch.
+/// The maximum size in bytes of a genesis document in an exported Agency manifest, as set by the Agency's schema. A
+/// longer document is omitted, which is safe because agencies compare the hash and use the document only to explain a
+/// mismatch.
 const DOCUMENT_BYTES_MAX: usize = 65_536;
 
-/// Prints the bundle to standard output, and `notes` about omitted data to standard error. Returns `true` if there are
-/// no notes. `origin` names the namespace in error messages.
+/// Prints the bundle (the manifests exported for other agencies) to standard output, and `notes` about omitted data to
+/// standard error. Returns `true` if there are no notes. `origin` names the namespace in error messages.
 ///
 /// # Errors
 ///
@@ -101,7 +102,7 @@ fn own_agencies<'a>(
     own.filter(move |(name, _)| args.agencies.is_empty() || args.agencies.iter().any(|selected| selected == name))
 }
 
-/// Returns the non-external Nodes of the agencies that `args` selects for export.
+/// Returns the Nodes that are run in this namespace by the agencies that `args` selects for export.
 pub fn own_nodes<'a>(
     manifests: &'a NamespaceManifests,
     args: &'a ExportArgs,
@@ -110,8 +111,8 @@ pub fn own_nodes<'a>(
     own.filter(move |(_, node)| own_agencies(manifests, args).any(|(name, _)| name == node.spec.agency))
 }
 
-/// Returns whether an agency takes part in a group: the genesis or `spec.agreed` gives it a committee seat or a member
-/// node, or one of its nodes is currently a member on the chain.
+/// Returns whether an agency takes part in a group: the genesis or the declared membership (`spec.agreed`) gives it a
+/// committee seat or a member node, or one of its nodes is currently a member on the chain.
 pub(super) fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: &str) -> bool {
     let genesis = &group.spec.genesis;
     let agreed = group.spec.agreed.as_ref();
@@ -153,8 +154,8 @@ pub fn signed_groups<'a>(
     })
 }
 
-/// Builds the manifests of the bundle, in the order Agencies, Nodes, Groups. Data that is missing or not yet signed is
-/// omitted, and explained in `notes`.
+/// Builds the public manifests that are exported for other agencies, in the order Agencies, Nodes, Groups. Data that is
+/// missing or not yet signed is omitted, and explained in `notes`.
 pub fn documents(
     manifests: &NamespaceManifests,
     args: &ExportArgs,
@@ -249,8 +250,8 @@ fn signed_requests(manifests: &NamespaceManifests, args: &ExportArgs, agency: &s
     groups.filter_map(|(_, group)| of_group(group)).collect()
 }
 
-/// Returns a Group's spec for export, with the genesis hash filled in and without `spec.agreed` and `spec.local`.
-/// Returns `None` if the hash has not been computed yet.
+/// Returns a Group's spec for export, with the genesis hash filled in and without this namespace's declared votes
+/// (`spec.agreed`) and settings (`spec.local`). Returns `None` if the hash has not been computed yet.
 fn pinned(group: &Group) -> Option<Value> {
     let hash = group.status.as_ref()?.genesis_hash.clone()?;
     let mut spec = group.spec.clone();

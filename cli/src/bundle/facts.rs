@@ -8,19 +8,20 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::pki::inspect;
 
-/// The reason why an agency or a node cannot be put into a bundle yet.
+/// The reason why the public manifest of an Agency or a Node cannot be exported yet.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NotExportable {
     #[error("it has neither certificate nor request yet")]
     NoCertificate,
     #[error("it has no nodeID yet")]
     NoNodeId,
-    /// The attestation in its status is missing or invalid, for the given reason.
+    /// The agency's signature over the object's public data (`status.attestation`) is missing or invalid, for the given
+    /// reason.
     #[error("{0}")]
     Attestation(String),
 }
 
-/// Verifies that the key of the agency's certificate signed the statement.
+/// Verifies that `attestation` is a signature over `statement` by the key in an agency's `certificate`.
 fn verify_attestation(
     certificate: Option<&str>,
     attestation: Option<&Attestation>,
@@ -32,8 +33,9 @@ fn verify_attestation(
     checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| NotExportable::Attestation(obstacle.message))
 }
 
-/// Returns the signed public facts of an agency, or its unattested certificate signing request if it has no certificate
-/// yet. Fails if it has neither, or if the attestation is invalid.
+/// Returns an agency's signed public data for export, such as its certificate and governance account. An agency without
+/// a certificate exports its certificate signing request instead, with no signature over the data. Fails if it has
+/// neither, or if the signature is invalid.
 pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAgency, NotExportable> {
     let status = agency.status.as_ref().ok_or(NotExportable::NoCertificate)?;
     let certificate = status.certificate.clone();
@@ -61,8 +63,8 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
     Ok(external)
 }
 
-/// Returns the public facts of a node as signed by its agency. Fails if the node has no nodeID yet, or if the
-/// attestation is invalid.
+/// Returns a node's public data for export, such as its nodeID and address, as signed by its agency. Fails if the node
+/// has no nodeID yet, or if the signature is invalid.
 pub(super) fn external_node(
     manifests: &NamespaceManifests,
     name: &NodeName,
@@ -83,7 +85,8 @@ pub(super) fn external_node(
     Ok(external)
 }
 
-/// Returns the height and hash in the text of a signed checkpoint, for people to compare.
+/// Formats the height and hash of the trusted block that a checkpoint file names, for people to compare. Returns `None`
+/// if `text` is malformed or names no block.
 pub(super) fn describe_checkpoint(text: &str) -> Option<String> {
     let checkpoint = althing_types::CheckpointFile::parse(text).ok()?.checkpoint?;
     Some(format!("block {} {}", checkpoint.height, checkpoint.hash))

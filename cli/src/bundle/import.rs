@@ -13,13 +13,14 @@ use super::export::document;
 use super::read;
 use crate::terminal::output::{self, Format};
 
-/// A bundle with the outcome for each of its objects.
+/// The manifests received from another agency, with the effect that importing each would have.
 pub struct ImportPlan {
     bundle: Manifests,
     changes: Vec<Change>,
 }
 
-/// Reads the bundle and compares it with the namespace.
+/// Reads the file of another agency's manifests that `args` names, and compares them with the namespace's objects in
+/// `known`.
 pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Result<ImportPlan> {
     let bundle = read::bundle(&args.file, &known.namespace)?;
     let context = ImportContext {
@@ -31,15 +32,15 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
     Ok(ImportPlan { bundle, changes })
 }
 
-/// Validates a bundle of Agencies and Nodes against the namespace `known`, and returns the error messages. An empty
-/// list means that the bundle can be imported.
+/// Validates the Agency and Node manifests in `bundle` against the namespace `known`, and returns the error messages.
+/// An empty list means that the bundle can be imported.
 pub(crate) fn refusals(known: &NamespaceManifests, bundle: &Manifests, now: Timestamp) -> Vec<String> {
     let changes = diff(ImportContext { known, joins: &[], now }, bundle);
     changes.into_iter().flat_map(|change| change.refusals).collect()
 }
 
 impl ImportPlan {
-    /// Returns whether every object of the bundle passed validation.
+    /// Returns whether every manifest to be imported passed validation.
     pub fn is_accepted(&self) -> bool {
         self.changes.iter().all(|change| change.outcome != Outcome::Refused)
     }

@@ -23,7 +23,7 @@ use crate::terminal::wrap::{WIDTH, wrap};
 /// The width in terminal columns of the report's label column, including its indentation.
 const MARGIN: usize = 16;
 
-/// The facts and problems that `bundle inspect` reports for one object of a bundle.
+/// The details and problems that `bundle inspect` reports for one manifest in an agency's exported file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ObjectReport {
@@ -34,7 +34,8 @@ struct ObjectReport {
     problems: Vec<String>,
 }
 
-/// Runs `bundle inspect`, which prints the contents of a bundle. Returns `false` if any object has a problem.
+/// Runs `bundle inspect`, which prints the contents of a bundle (a file of an agency's public manifests). Returns
+/// `false` if any object has a problem.
 ///
 /// # Errors
 ///

@@ -10,8 +10,8 @@ use serde_json::Value;
 
 use super::export::PRIVATE_KEY_MARKER;
 
-/// Reads the bundle in `file`, or from standard input if `file` is `-`. Documents without a namespace are assigned to
-/// `namespace`.
+/// Reads the bundle (another agency's public manifests) in `file`, or from standard input if `file` is `-`. Documents
+/// without a namespace are assigned to `namespace`.
 ///
 /// # Errors
 ///
@@ -32,8 +32,8 @@ pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manif
     manifests(&name, text, namespace)
 }
 
-/// Parses the text of a bundle, rejecting private keys and Secrets. `name` identifies the file in error messages, and
-/// `namespace` applies to documents that have none.
+/// Parses the text of a bundle (another agency's public manifests), rejecting private keys and Secrets. `name`
+/// identifies the file in error messages, and `namespace` applies to documents that have none.
 pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyhow::Result<Manifests> {
     ensure!(
         !text.contains(PRIVATE_KEY_MARKER),
@@ -64,7 +64,8 @@ pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyh
     Ok(manifests)
 }
 
-/// Unwraps the List that `bundle export -o json` writes. Malformed input is left for the manifest parser to report.
+/// Replaces each Kubernetes `List` in `text`, as `bundle export -o json` writes it, with one YAML document for each
+/// item. Malformed input is left for the manifest parser to report.
 fn without_lists(text: String) -> anyhow::Result<String> {
     if text.len() > FILE_BYTES_MAX {
         return Ok(text);

@@ -72,7 +72,8 @@ impl Account {
     }
 
     /// Builds and signs a transaction in FISCO's format. Unlike the operator, the console chooses the transaction's
-    /// `randomid` at random, so that two identical payments at the same height are distinct transactions.
+    /// `randomid` (FISCO's replacement for the nonce) at random, so that two identical payments at the same height are
+    /// distinct transactions.
     pub(super) fn sign(&self, chain: ChainTarget, to: TxKind, input: Bytes) -> anyhow::Result<SignedTransaction> {
         let mut id = [0; 32];
         getrandom::fill(&mut id).context("get random bytes from the operating system")?;

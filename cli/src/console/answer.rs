@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::contract::Grant;
 
-/// The answer to one command.
+/// The result of one console command, with an optional hint for the user.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reply {
     pub answer: Answer,

@@ -70,7 +70,7 @@ impl Refusal {
     }
 
     /// Rewrites a "permission denied" error to point to the console command `list`, which lists the permitted accounts,
-    /// instead of to the committee. Other errors are returned unchanged.
+    /// instead of to `listCommitteeMembers`. Other errors are returned unchanged.
     pub(super) fn listed_by(self, list: &str) -> Self {
         match self {
             Self::Code(code @ codes::DENIED) => {

@@ -56,8 +56,8 @@ impl Outcome {
         })
     }
 
-    /// Returns the output of a call to a table contract. A failed execution or a negative result becomes an error, with
-    /// FISCO's code where there is one.
+    /// Returns the output of a call to one of FISCO's system contracts for tables. A failed execution or a negative
+    /// result becomes an error, with FISCO's code where there is one.
     pub(super) fn checked(&self) -> Result<&[u8], Refusal> {
         let none = JsonAbi::new();
         if let Some(message) = self.failure(&none) {

@@ -83,8 +83,8 @@ fn table(grants: &[(Grant, Option<String>)]) -> Table {
 /// Returns the status message for a sent transaction: `vote recorded` while more votes are needed, and otherwise
 /// `success`.
 ///
-/// The code 0 alone is ambiguous: FISCO's contracts return it for a recorded vote, but its console prints it for a
-/// completed change.
+/// The message is needed because the result code 0 printed beside it is ambiguous: FISCO's contracts return it for a
+/// recorded vote, but its console prints it for a completed change.
 fn outcome(sent: &SentTransaction) -> &'static str {
     match sent.vote {
         Some(_) => "vote recorded",

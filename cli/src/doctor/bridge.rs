@@ -27,8 +27,8 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     findings
 }
 
-/// Converts the problems that a bridge's agents report into findings. Identical reports from several agents become one
-/// finding.
+/// Converts the problems that a bridge's agents (relayers) report into findings. Identical reports from several agents
+/// become one finding.
 fn reported(location: &str, bridge: &BridgeState) -> Vec<Finding> {
     let mut agencies = BTreeMap::<_, Vec<&str>>::new();
     for signer in &bridge.signers {
@@ -78,8 +78,8 @@ fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &Si
     .mended_by(UP)
 }
 
-/// Reports a problem if suspending some, but not all, of this namespace's agents has left the bridge with fewer signers
-/// than a transfer needs.
+/// Reports a problem if suspending some, but not all, of this namespace's bridge agents (relayers) has left the bridge
+/// with fewer signers than a transfer needs.
 fn suspension(platform: Platform, location: &str, bridge: &BridgeState) -> Option<Finding> {
     let apply = platform.apply_command();
     let suspended = bridge.signers.iter().filter(|it| it.state == AgentHealth::Suspended);

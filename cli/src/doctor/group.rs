@@ -175,8 +175,8 @@ pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Fi
     })
 }
 
-/// Warns about groups that have too few sealers to tolerate any failure. The web console shows this in the group's
-/// verdict instead.
+/// Warns about groups that have too few sealers to tolerate any failure. The web console omits this warning, because it
+/// already shows such a group as at risk.
 pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
     let small = status
         .groups

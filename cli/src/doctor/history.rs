@@ -8,7 +8,8 @@ use super::finding::Finding;
 use super::symptom::Symptom;
 use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
-/// Returns the warnings about the checkpoints and archive nodes of every group.
+/// Returns warnings about outdated checkpoints (the blocks that nodes trust when they sync), and about missing archive
+/// nodes or historical states. Groups that have forked are skipped.
 pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     let mut findings = vec![];
     for group in status.groups.iter().filter(|group| !group.forked) {

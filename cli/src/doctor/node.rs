@@ -10,7 +10,8 @@ use crate::status::{DiskForecast, GroupState, MemberState, NamespaceStatus, Node
 /// The text appended to any advice to discard a ledger. Unless its backups are moved aside too, the node would restore
 /// the same ledger from them.
 const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
-/// The name of the gauge that shows how far the median clock of a group is ahead of the node's clock, in milliseconds.
+/// The name of the gauge that shows how far the median clock of a group's nodes is ahead of the node's clock, in
+/// milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
 /// The largest clock offset that is not reported, in milliseconds. The node raises an alarm above the same limit
 /// (spec/ledger.md 2).
@@ -46,7 +47,8 @@ pub(super) fn examine(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Reports a node that responds but is not ready. A halted or forked group has a more specific finding instead.
+/// Reports a node that responds but is not ready. Returns `None` if one of the node's groups has halted or forked,
+/// because other checks report that.
 fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
     let NodeEvidence {
         status, node, metrics, ..
@@ -153,7 +155,7 @@ fn last_alarm(evidence: &NodeEvidence<'_>, alarm: &str, group: &str) -> String {
     }
 }
 
-/// Reports each group in which the node refuses a recovery document.
+/// Reports each group in which the node refuses a quorum-recovery document.
 fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     let program = evidence.status.platform.program();
     let refused = named(evidence.metrics, RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);

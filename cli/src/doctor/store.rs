@@ -24,7 +24,8 @@ pub(super) fn refused(platform: Platform) -> String {
 
 const FENCED: &str = "find the other process that has this node's key and database. If that one is to continue, stop this one for good. Otherwise end it";
 
-/// Returns the advice for a node whose database another process has claimed.
+/// Returns the advice for a node that is locked out of its external database because another process has taken the
+/// database over.
 pub(super) fn fenced(platform: Platform, node: &NodeState, group: impl Display) -> String {
     let kill = node.pid.map(|pid| format!(" (kill {pid})")).unwrap_or_default();
     match platform {
@@ -39,7 +40,8 @@ pub(super) fn fenced(platform: Platform, node: &NodeState, group: impl Display) 
     }
 }
 
-/// Returns whether the external database is in a state that keeps its group from running until something is repaired.
+/// Returns whether the external database that holds a ledger is unreachable, refused or taken over by another process.
+/// The node cannot run the ledger's group until that is repaired.
 pub(super) const fn is_fault(store: &StoreStatus) -> bool {
     matches!(
         store.state,

@@ -22,8 +22,9 @@ use crate::bundle::export::document;
 const CONSORTIUM: &str =
     "The chain. Its key is with the registrar, whose phrase covers the certificates that you trust here.";
 
-/// Checks an invitation, and returns the manifest folder extended by the invited agency's manifests and the existing
-/// members' public facts. If the folder already has the agency's manifests, they are left unchanged.
+/// Checks an invitation to join a consortium, and returns the manifest folder extended by the invited agency's
+/// manifests and the existing members' public identity data. If the folder already has the agency's manifests, they are
+/// left unchanged.
 pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground: Ground) -> anyhow::Result<Folder> {
     let to = &invitation.to;
     let terms = &invitation.terms;
@@ -101,8 +102,9 @@ fn add_own(folder: &mut Folder, invitation: &Invitation, args: &JoinArgs, ground
     folder.merge(group, &["spec", "agreed", "committee"], "agency", &[seat])
 }
 
-/// Returns how many nodes the invited agency can bring without `--allow-more`: the node count of the smallest member,
-/// and at least 1. `admit` and `approve` refuse more sealers than the agency that runs them has nodes.
+/// Returns how many nodes an invited agency can bring by default: the node count of the smallest existing agency, and
+/// at least 1. An agency that runs `admit` or `approve` must pass `--allow-more` to accept a newcomer with more sealers
+/// than it has nodes itself.
 pub(super) fn nodes_allowed(invitation: &Invitation) -> usize {
     let objects = &invitation.objects;
     let counts = objects.iter().filter(|it| it["kind"] == "Agency").map(|agency| {
@@ -173,8 +175,8 @@ fn difference<'a>(path: &str, one: &'a Value, other: &'a Value) -> Option<(Strin
     keys.find_map(|key| difference(&format!("{path}.{key}"), &one[key.as_str()], &other[key.as_str()]))
 }
 
-/// Computes the verification phrase of each existing member, which the invited agency expects to hear by telephone. The
-/// phrase of `registrar` also covers the chain certificates.
+/// Computes the verification phrase (key fingerprint) of each existing agency, which the invited agency expects to hear
+/// by telephone. The phrase of `registrar`, the agency that runs the root CA, also covers the root certificates.
 pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow::Result<Vec<(AgencyName, Phrase)>> {
     let roots = view.consortium()?.1.spec.trust.as_ref();
     let roots = roots.map(|it| it.certificates.as_slice()).unwrap_or_default();
@@ -191,8 +193,9 @@ pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow:
     Ok(all)
 }
 
-/// Compares the verification phrases that the user has `given` with those of the existing members. Returns the members
-/// that remain unverified, each with its expected phrase, and fails if a given phrase matches no member.
+/// Compares the verification phrases (key fingerprints) that the user has `given` with those of the existing members.
+/// Returns the members that remain unverified, each with its expected phrase, and fails if a given phrase matches no
+/// member.
 pub(super) fn check_phrases(
     view: &View,
     registrar: &AgencyName,
@@ -208,8 +211,8 @@ pub(super) fn check_phrases(
     Ok(members)
 }
 
-/// Builds the application that answers `invitation`. Fails until the operator has generated the agency's keys and
-/// signed its public facts and the genesis, so the caller retries.
+/// Builds the file with which an agency answers `invitation` and requests its certificate. Fails until the operator has
+/// generated the agency's keys and signed its public identity data and the genesis, so the caller retries.
 pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Result<Application> {
     let (name, agency) = view.own_agency()?;
     let group = &invitation.terms.group;
@@ -284,8 +287,8 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
     })
 }
 
-/// Checks the registrar's welcome, and returns the manifest folder extended by the agency's new certificate and the
-/// registrar's signed genesis hash.
+/// Checks `welcome`, the file in which the inviting agency sends this agency its certificate. Returns the manifest
+/// folder extended by that certificate and the sender's signed genesis hash.
 pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyhow::Result<Folder> {
     let from = &welcome.from;
     let to = &welcome.to;

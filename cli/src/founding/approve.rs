@@ -21,16 +21,16 @@ pub(super) struct Requests {
     pub(super) seat: Option<RequestedSeat>,
 }
 
-/// A new agency and its requests to join groups. `bundle` is the relayed bundle that they came from, or `None` if they
-/// were found in the manifests.
+/// A new agency and its requests to join groups. `bundle` holds the agency's manifests as relayed by peer nodes, or is
+/// `None` if the requests were found in this namespace's manifests.
 pub(super) struct Asked {
     agency: Agency,
     bundle: Option<NamespaceManifests>,
     requests: Vec<Requests>,
 }
 
-/// Finds the signed requests of the agency named in `args`, in the bundle that peers have relayed or else in the
-/// manifests. Fails until a request has arrived, so the caller retries.
+/// Finds the signed requests to join groups made by the agency named in `args`. They come from the manifests that peer
+/// nodes have relayed, or else from this namespace's. Fails until a request has arrived, so the caller retries.
 pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
     let name = &args.agency;
     let of = |agency: &Agency, bundle: Option<&NamespaceManifests>| {
@@ -78,8 +78,9 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
     )
 }
 
-/// Checks a new agency's verification phrase and its request. Returns the manifest folder with the request added to the
-/// Group's `spec.agreed`, and the request itself.
+/// Checks a new agency's verification phrase (key fingerprint) and its request to join a group. Returns the manifest
+/// folder with the request added to the Group's `spec.agreed` (the changes that this namespace votes for), and the
+/// request itself.
 pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Requests)> {
     let name = &args.agency;
     match &args.phrase {
@@ -150,8 +151,8 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
     Ok((folder, requests.clone()))
 }
 
-/// Checks that the edited Group has been applied, and that the new Agency and the Nodes in its request are `Ready`. The
-/// error says what is still pending.
+/// Checks that the edited Group has been applied, and that the new Agency and the Nodes that it asks to add to the
+/// group are `Ready`. The error says what is still pending.
 pub(super) fn check_accepted(view: &View, args: &ApproveArgs, requests: &Requests) -> anyhow::Result<()> {
     let applied = view
         .applied

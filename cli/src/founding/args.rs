@@ -23,7 +23,7 @@ pub enum Command<P: Args> {
         #[command(flatten)]
         common: Common<P>,
     },
-    /// As the registrar, write an invitation for another agency
+    /// As the holder of the root CA key, write an invitation for another agency
     Invite {
         #[command(flatten)]
         args: InviteArgs,
@@ -37,21 +37,21 @@ pub enum Command<P: Args> {
         #[command(flatten)]
         common: Common<P>,
     },
-    /// As the registrar, certify the agency of an application, and write its welcome
+    /// Certify an agency that answered your invitation, and write its welcome file
     Admit {
         #[command(flatten)]
         args: AdmitArgs,
         #[command(flatten)]
         common: Common<P>,
     },
-    /// Take your certificate from a welcome, and start your nodes
+    /// Install the certificate from your welcome file, and start your nodes
     Accept {
         #[command(flatten)]
         args: AcceptArgs,
         #[command(flatten)]
         common: Common<P>,
     },
-    /// Declare and vote for the sealers and the seat that a new agency asks for
+    /// Vote for the sealers and the committee seat that a new agency requests
     Approve {
         #[command(flatten)]
         args: ApproveArgs,
@@ -61,7 +61,7 @@ pub enum Command<P: Args> {
 }
 
 impl<P: Args> Command<P> {
-    /// Returns the options that all founding commands share.
+    /// Returns the options that all consortium set-up commands (such as `init` and `join`) share.
     pub const fn common(&self) -> &Common<P> {
         match self {
             Self::Init { common, .. }
@@ -101,7 +101,7 @@ pub(super) struct InitArgs {
     /// The chain id [default: a random one]
     #[arg(long, value_name = "N")]
     pub(super) chain_id: Option<i64>,
-    /// Use the SM edition of cryptography
+    /// Use the Chinese SM cryptography (SM2, SM3, SM4)
     #[arg(long)]
     pub(super) sm: bool,
     /// Start the group with one agency; others then join by vote
@@ -144,10 +144,10 @@ impl FromStr for Nodes {
 
 #[derive(Debug, Args)]
 pub(super) struct InviteArgs {
-    /// The name that the other agency will have
+    /// The name that the invited agency will have
     #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
     pub(super) agency: AgencyName,
-    /// The group that it is to join [default: the only one]
+    /// The group that the invited agency is to join [default: the only one]
     #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
     pub(super) group: Option<GroupName>,
     /// The days for which the invitation is valid
@@ -165,7 +165,7 @@ pub(super) struct JoinArgs {
     /// Refuse an invitation for another agency than this one
     #[arg(long, value_name = "NAME", value_parser = name::<AgencyName>)]
     pub(super) agency: Option<AgencyName>,
-    /// The phrase that a member read out to you, if you have called already; may be given several times
+    /// The 30-digit fingerprint that a member read out to you, if you have called already; may be given several times
     #[arg(long = "phrase", value_name = "DIGITS")]
     pub(super) phrases: Vec<Phrase>,
     #[command(flatten)]
@@ -179,10 +179,10 @@ pub(super) struct JoinArgs {
 pub(super) struct AdmitArgs {
     #[arg(value_name = "APPLICATION", help = "The file that the invited agency sent")]
     pub(super) file: PathBuf,
-    /// The phrase that the agency read out to you
+    /// The 30-digit fingerprint that the applying agency read out to you
     #[arg(long, value_name = "DIGITS")]
     pub(super) phrase: Phrase,
-    /// Let a founder have more sealers than you have nodes
+    /// Let the co-founding agency have more sealers than you have nodes
     #[arg(long)]
     pub(super) allow_more: bool,
     /// The file to write [default: AGENCY-welcome.yaml]
@@ -194,7 +194,7 @@ pub(super) struct AdmitArgs {
 pub(super) struct AcceptArgs {
     #[arg(value_name = "WELCOME", help = "The file that the registrar sent")]
     pub(super) file: PathBuf,
-    /// The phrase that a member read out to you; give one for each, or compare them by eye with those that join printed
+    /// The 30-digit fingerprint that a member read out to you; give one for each, or compare them with join's output
     #[arg(long = "phrase", value_name = "DIGITS")]
     pub(super) phrases: Vec<Phrase>,
 }
@@ -204,13 +204,13 @@ pub(super) struct ApproveArgs {
     /// The new agency
     #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
     pub(super) agency: AgencyName,
-    /// The phrase that it read out to you; not needed if you have admitted or imported it
+    /// The 30-digit fingerprint that the new agency read out to you; not needed if you have admitted or imported it
     #[arg(long, value_name = "DIGITS")]
     pub(super) phrase: Option<Phrase>,
-    /// The group that it joins [default: the only one that it asks for]
+    /// The group that the new agency joins [default: the only one that it asks for]
     #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
     pub(super) group: Option<GroupName>,
-    /// Let it have more sealers than you have nodes, or a seat of more weight than 1
+    /// Let the new agency have more sealers than you have nodes, or a voting weight above 1
     #[arg(long)]
     pub(super) allow_more: bool,
 }

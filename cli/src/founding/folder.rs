@@ -19,11 +19,12 @@ use crate::yaml_text::{self, documents, to_yaml};
 /// The file extension of a draft Group, which waits for its second founding agency. Tools that apply the folder ignore
 /// files with this extension.
 pub(super) const DRAFT: &str = "draft";
-/// The file extension of the registrar's copy of an invitation. Tools that apply the folder ignore files with this
-/// extension.
+/// The file extension of the copy that an agency keeps of each invitation that it sends. Tools that apply the folder
+/// ignore files with this extension.
 pub(super) const INVITED: &str = "invited";
 const MANIFESTS: [&str; 3] = ["yaml", "yml", "json"];
-/// The kinds of manifests that the founding commands handle, in the order in which they are applied.
+/// The kinds of manifests that the consortium set-up commands (such as `init` and `join`) handle, in the order in which
+/// they are applied.
 const KINDS: [&str; 4] = ["Consortium", "Agency", "Node", "Group"];
 
 /// An in-memory copy of an agency's folder of manifests. Edits reach the disk only through `save`.
@@ -215,8 +216,8 @@ impl Folder {
         self.set(object, path, json!(list))
     }
 
-    /// Adds or updates the external Agencies and Nodes of `bundle`, copying only their signed public facts. The caller
-    /// must have verified the bundle.
+    /// Adds or updates the manifests of other agencies and their nodes from `bundle`, copying only their signed public
+    /// data. The caller must have verified the signatures.
     pub(super) fn take(&mut self, bundle: &NamespaceManifests) -> anyhow::Result<()> {
         let agencies = bundle.agencies.iter().map(|(name, it)| {
             let spec = json!({"consortium": it.spec.consortium, "external": it.spec.external});

@@ -147,8 +147,9 @@ pub(super) const fn nodes_beside(sealers: usize) -> u8 {
     if sealers + 1 < SEALERS_WANTED { 2 } else { 1 }
 }
 
-/// Adds the manifests of a local Agency and its Nodes to `folder`, and returns the names of the Nodes. `placed` is the
-/// number of nodes already added to the namespace, which offsets the ports of the new ones.
+/// Adds the manifests of an Agency that is run in this namespace, and of its Nodes, to `folder`, and returns the names
+/// of the Nodes. `placed` is the number of nodes already added to the namespace, which offsets the ports of the new
+/// ones.
 pub(super) fn add_agency(
     folder: &mut Folder,
     (consortium, agency): (&str, &AgencyName),

@@ -18,7 +18,8 @@ use crate::yaml_text::to_yaml;
 
 const CHECKSUM: &str = "checksum";
 
-/// One of the three files that the registrar and an invited agency send each other.
+/// One of the three files exchanged when an agency joins a consortium: its invitation, its application for a
+/// certificate, or the welcome that carries the certificate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind")]
 pub enum Letter {
@@ -27,7 +28,8 @@ pub enum Letter {
     Welcome(Welcome),
 }
 
-/// The file with which the registrar invites another agency to a group. `invite` writes it and `join` reads it.
+/// The file with which the agency that runs the consortium's root CA invites another agency to a group. `invite` writes
+/// it and `join` reads it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Invitation {
@@ -41,8 +43,8 @@ pub struct Invitation {
 
 /// The settings of the consortium and the group that an invitation offers.
 ///
-/// This is deliberately not a whole Consortium manifest, whose template would let the registrar choose metadata in
-/// another company's cluster.
+/// This is deliberately not a whole Consortium manifest, because that would let the inviting agency choose the metadata
+/// of Kubernetes objects in the invited agency's cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Terms {
@@ -73,7 +75,8 @@ impl Terms {
 pub struct Application {
     pub from: AgencyName,
     /// The [`Invitation::id`] of the invitation that is being answered. This field is unsigned and serves only to give
-    /// a clear error message. The application's verification phrase is what authenticates the id.
+    /// a clear error message. The id is authenticated by the fingerprint that the applicant reads out by telephone,
+    /// which covers it.
     pub invitation: B256,
     /// The applicant's nodes that are sealers in the genesis. The list is empty unless the applicant is a founder of
     /// the group.
@@ -82,7 +85,8 @@ pub struct Application {
     pub objects: Vec<Value>,
 }
 
-/// The file with which the registrar sends an admitted agency its certificate. `admit` writes it and `accept` reads it.
+/// The file with which the agency that runs the consortium's root CA sends an admitted agency its certificate. `admit`
+/// writes it and `accept` reads it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Welcome {
@@ -90,7 +94,8 @@ pub struct Welcome {
     pub to: AgencyName,
     pub group: GroupName,
     pub certificate: String,
-    /// The registrar's Agencies, with their signed genesis hashes and checkpoints, and their Nodes.
+    /// The inviting organisation's public Agency and Node manifests. The Agencies include signed genesis hashes and
+    /// checkpoints (trusted blocks for new nodes to sync to).
     pub objects: Vec<Value>,
 }
 
@@ -152,7 +157,8 @@ impl Letter {
         Ok(text)
     }
 
-    /// Parses an invitation, an application or a welcome. Signatures are not verified here.
+    /// Parses one of the files exchanged when an agency joins: an invitation, an application or a welcome. Signatures
+    /// are not verified here.
     ///
     /// # Errors
     ///

@@ -12,8 +12,8 @@ use anyhow::Context;
 use crate::bundle::inspect::phrase;
 
 const DIGITS: usize = 30;
-/// The name of the file, in an invited agency's manifest folder, that holds the verification phrase to read out to the
-/// registrar.
+/// The name of the file, in an invited agency's manifest folder, that holds the verification phrase (key fingerprint)
+/// to read out to the inviting agency.
 pub const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
 
 /// A verification phrase: a fingerprint of an agency's identity, written as six groups of five digits so that it can be
@@ -46,9 +46,9 @@ impl fmt::Display for Phrase {
 }
 
 impl Phrase {
-    /// Computes the verification phrase over an agency's name, public key and governance account, as `bundle inspect`
-    /// shows it. `roots` holds the chain certificates if the agency is the registrar, whose phrase also covers them,
-    /// and is otherwise empty.
+    /// Computes the verification phrase (key fingerprint) over an agency's name, public key and governance account, as
+    /// `bundle inspect` shows it. `roots` holds the consortium's root certificates if the agency runs the root CA, so
+    /// that its phrase also covers them, and is otherwise empty.
     ///
     /// # Errors
     ///
@@ -78,8 +78,9 @@ impl Phrase {
         Ok(Self(phrase(&words.join(" "), Some(key), account.as_deref())))
     }
 
-    /// Derives an application's verification phrase from the applicant's phrase (`self`) and the id of the invitation
-    /// that it received. Nothing else proves to the registrar that the invitation arrived unaltered.
+    /// Derives the fingerprint that an invited agency reads out by telephone, from its identity's fingerprint (`self`)
+    /// and the id of the invitation that it received. Nothing else proves to the inviting agency that the invitation
+    /// arrived unaltered.
     pub fn answering(&self, invitation: B256) -> Self {
         Self(phrase(&format!("{self} answers {invitation}"), None, None))
     }

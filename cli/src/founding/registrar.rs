@@ -37,7 +37,8 @@ fn registrar(view: &View) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
     Ok((name, consortium))
 }
 
-/// Computes the registrar's verification phrase, which covers the chain certificates as well as its own identity.
+/// Computes the verification phrase (key fingerprint) of this namespace's agency, which runs the consortium's root CA.
+/// It covers the root certificates as well as the agency's identity.
 pub(super) fn phrase(view: &View) -> anyhow::Result<Phrase> {
     let (name, agency) = view.own_agency()?;
     Phrase::of(name.as_str(), agency, &trust(view)?.certificates)
@@ -54,7 +55,8 @@ fn trust(view: &View) -> anyhow::Result<Trust> {
     })
 }
 
-/// Returns the copies of sent invitations that the registrar keeps in its manifest folder. Damaged copies are skipped.
+/// Returns the copies of sent invitations that the inviting agency keeps in its manifest folder. Damaged copies are
+/// skipped.
 fn invitations(view: &View) -> impl Iterator<Item = Invitation> {
     view.folder
         .with_ending(INVITED)
@@ -64,8 +66,8 @@ fn invitations(view: &View) -> impl Iterator<Item = Invitation> {
         })
 }
 
-/// Reads and validates the draft manifest of `group`. Returns `None` if there is no draft, or if the Group already
-/// exists.
+/// Reads and validates the draft manifest of `group`, which is not applied until a second founding agency joins.
+/// Returns `None` if there is no draft, or if the Group already exists.
 fn draft(view: &View, group: &GroupName) -> anyhow::Result<Option<Value>> {
     let file = format!("{group}.{DRAFT}");
     let Some(text) = view
@@ -116,8 +118,8 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
     Ok(group)
 }
 
-/// Exports the public facts of this namespace's Agencies and Nodes, including their signatures over the genesis of
-/// `group` if that Group is applied. Fails until the operator has signed all of them.
+/// Exports the public identity data of this namespace's Agencies and Nodes, including their signatures over the genesis
+/// of `group` if that Group is applied. Fails until the operator has signed all of them.
 fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let args = ExportArgs::of_group(group.as_str());
     let mut notes = vec![];
@@ -128,8 +130,8 @@ fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     Ok(objects)
 }
 
-/// Returns the newest public facts of the other certified agencies and their declared Nodes, for an invitation to
-/// `group`. Their requests, and their signatures about other groups, are left out.
+/// Returns the newest public identity data of the other certified agencies and their declared Nodes, for an invitation
+/// to `group`. Their requests for governance changes, and their signatures about other groups, are left out.
 fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let mut all = vec![];
     for (name, agency) in view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some()) {
@@ -227,8 +229,8 @@ fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
     blank.checked_facts(objects).map(drop)
 }
 
-/// Verifies that an application contains exactly one agency and its nodes, all signed with the key of its certificate
-/// signing request. Returns the parsed manifests and that request.
+/// Verifies that an invited agency's application to join contains exactly one agency and its nodes, all signed with the
+/// key of its certificate signing request. Returns the parsed manifests and that request.
 fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
     let name = &application.from;
     let (consortium, found) = registrar(view)?;
@@ -283,8 +285,9 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
     Ok((facts, request))
 }
 
-/// Verifies an application and its verification phrase. Returns the manifest folder with the agency added and listed
-/// for certification, and the invitation that the application answers.
+/// Verifies an invited agency's application to join, and its verification phrase (key fingerprint). Returns the
+/// manifest folder with the agency added and listed among those to be issued a certificate, and the invitation that the
+/// application answers.
 pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) -> anyhow::Result<(Folder, Invitation)> {
     let name = &application.from;
     let (consortium, found) = registrar(view)?;

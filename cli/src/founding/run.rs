@@ -32,11 +32,12 @@ use crate::yaml_text::documents;
 use crate::{describe_error, vote};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// The name of the file in the manifest folder that keeps the agency's verification phrase, for telephone calls with
-/// agencies that join later.
+/// The name of the file in the manifest folder that keeps the agency's verification phrase (key fingerprint), for
+/// telephone calls with agencies that join later.
 const PHRASE_FILE: &str = "phrase.txt";
 
-/// The result of a founding command: the files that it wrote, and what the user should do next.
+/// The result of a consortium set-up command (such as `init` or `join`): the files that it wrote, and what the user
+/// should do next.
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
     /// The files in the manifest folder that the command created or changed.
@@ -44,7 +45,7 @@ pub struct Report {
     notes: Vec<String>,
     /// The file that the user must send to the other agency, if the command wrote one.
     send: Option<PathBuf>,
-    /// The verification phrase that the user must read out to the other agency, if any.
+    /// The verification phrase (key fingerprint) that the user must read out to the other agency, if any.
     phrase: Option<String>,
     /// The next steps, each with the agency that takes it.
     next: Vec<String>,
@@ -61,13 +62,13 @@ struct Session<'a> {
     dir: &'a Path,
     applies: bool,
     timeout: Duration,
-    /// The agencies whose bundles, relayed by peers, the command needs to read.
+    /// The agencies whose public manifests, relayed by peer nodes, the command needs to read.
     senders: Vec<AgencyName>,
     report: Report,
 }
 
-/// Runs a founding command, and prints its report with the next steps. Returns true on success; every failure is an
-/// error.
+/// Runs a consortium set-up command (such as `init` or `join`), and prints its report with the next steps. Returns true
+/// on success; every failure is an error.
 pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, format: Format) -> anyhow::Result<bool> {
     let report = Box::pin(carry_out(backend, command)).await?;
     if format == Format::Json {
@@ -83,7 +84,7 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
     output::text(&lines.map(|line| line + "\n").collect::<String>()).map(|()| true)
 }
 
-/// Runs a founding command, and returns its report without printing it.
+/// Runs a consortium set-up command (such as `init` or `join`), and returns its report without printing it.
 ///
 /// # Errors
 ///
@@ -144,8 +145,8 @@ impl Session<'_> {
         View::new(folder, applied, received, Timestamp::now())
     }
 
-    /// Validates the edited manifest folder, writes it to disk, and applies it unless `--no-apply` was given.
-    /// `until_blocks` is passed on to `Backend::apply`.
+    /// Validates the edited manifest folder, writes it to disk, and applies it unless `--no-apply` was given. With
+    /// `until_blocks`, applying on this machine also waits for the groups' first blocks.
     async fn commit(&mut self, view: &View, folder: Folder, until_blocks: bool) -> anyhow::Result<()> {
         let edited = view.with(folder)?;
         self.report.written.extend(edited.folder.save(&view.folder, self.dir)?);
@@ -191,8 +192,8 @@ impl Session<'_> {
         found
     }
 
-    /// Waits until the local Agency is `Ready`. On a cluster, also waits for the local Nodes, and for `group` to have a
-    /// quorum if one is given.
+    /// Waits until this namespace's Agency is `Ready`. On a cluster, also waits for the local Nodes, and for `group` to
+    /// have a quorum if one is given.
     async fn until_running(&self, group: Option<&str>) -> anyhow::Result<View> {
         let is_cluster = self.backend.platform() == Platform::Cluster;
         let running = self.until(|view| {
@@ -235,7 +236,8 @@ impl Session<'_> {
         Ok(name)
     }
 
-    /// Adds the agency's verification phrase to the report and to `folder`, and saves the folder with all its changes.
+    /// Adds the agency's verification phrase (key fingerprint) to the report and to `folder`, and saves the folder with
+    /// all its changes.
     fn keep_phrase(&mut self, view: &View, mut folder: Folder, phrase: &Phrase) -> anyhow::Result<()> {
         folder.files.insert(PHRASE_FILE.to_owned(), format!("{phrase}\n"));
         self.report.written.extend(folder.save(&view.folder, self.dir)?);
@@ -449,8 +451,8 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Casts the outstanding votes of this namespace's agencies for a new agency's requests. Returns the names of the
-    /// committee members that have yet to vote.
+    /// Casts the outstanding votes of this namespace's agencies for a new agency's requested node roles and committee
+    /// seat. Returns the names of the committee members that have yet to vote.
     async fn vote(&self, agency: &AgencyName, requests: &approve::Requests) -> anyhow::Result<Vec<String>> {
         let client = StatusClient::new(Arc::clone(self.backend));
         let started = Instant::now();

@@ -15,12 +15,12 @@ use serde_json::{Value, json};
 use super::folder::{Folder, name_of, parse};
 use crate::bundle::import::refusals;
 
-/// The state on which a founding command bases its decisions: the manifest folder, the applied objects, the relayed
-/// bundles and the current time.
+/// The state on which a consortium set-up command (such as `init` or `join`) bases its decisions: the manifest folder,
+/// the applied objects, other agencies' manifests relayed by peer nodes, and the current time.
 pub(super) struct View {
     pub(super) folder: Folder,
     /// The union of the folder's objects and the applied objects. Each has the status of its applied version, and also
-    /// that version's spec if it holds newer signed facts.
+    /// that version's spec if it holds a newer signed copy of another agency's public data.
     pub(super) known: NamespaceManifests,
     pub(super) applied: NamespaceManifests,
     /// The unverified manifests of other agencies that peers have relayed, as read by
@@ -89,8 +89,8 @@ impl View {
             .chain(all.groups.values().map(|it| json!(it)))
     }
 
-    /// Returns the folder's objects that should be applied. An external Agency or Node is left out if a newer signed
-    /// version has already been applied, for example by `bundle import`.
+    /// Returns the folder's objects that should be applied. Another agency's Agency or Node manifest is left out if a
+    /// newer signed version has already been applied, for example by `bundle import`.
     pub(super) fn objects_to_apply(&self) -> Vec<Value> {
         let key = |it: &Value| (it["kind"].to_string(), name_of(it).to_owned());
         let live: BTreeMap<_, _> = self.applied_objects().map(|it| (key(&it), sequence(&it))).collect();
@@ -125,8 +125,8 @@ impl View {
 
     /// Returns the namespace's only Consortium, and fails if there are none or several.
     ///
-    /// Also fails if the Consortium is not in the manifest folder, because applying a different folder would overwrite
-    /// it or stop its nodes.
+    /// Also fails if the Consortium is not in the manifest folder, which means that the user chose the wrong folder.
+    /// Applying that one would overwrite the Consortium or stop its nodes.
     pub(super) fn consortium(&self) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
         let namespace = &self.known.namespace;
         match Vec::from_iter(&self.known.consortiums).as_slice() {
@@ -145,8 +145,8 @@ impl View {
         self.known.agencies.iter().filter(|(_, it)| it.spec.external.is_none())
     }
 
-    /// Returns the agency on whose behalf the founding commands act: the first local Agency by name. Fails if there is
-    /// none.
+    /// Returns the agency on whose behalf the consortium set-up commands (such as `init` and `join`) act: the first, by
+    /// name, whose keys are in this namespace. Fails if there is none.
     pub(super) fn own_agency(&self) -> anyhow::Result<(&AgencyName, &Agency)> {
         self.own_agencies()
             .next()
@@ -194,7 +194,7 @@ impl View {
     }
 
     /// Parses the objects of a received file into typed manifests, without verifying their signatures. Fails unless all
-    /// are external Agencies and Nodes.
+    /// are Agencies and Nodes that are run elsewhere (`spec.external`).
     pub(super) fn parse_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
         let is_fact = |it: &Value| {
             (it["kind"] == "Agency" || it["kind"] == "Node")
@@ -208,8 +208,8 @@ impl View {
         parse(objects, "the file", &self.known.namespace)
     }
 
-    /// Parses and verifies the public facts of other agencies. Fails unless each agency has a certificate and the
-    /// objects pass every check of `bundle import`.
+    /// Parses and verifies the public identity data of other agencies. Fails unless each agency has a certificate and
+    /// the objects pass every check of `bundle import`.
     pub(super) fn checked_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
         let facts = self.parse_facts(objects)?;
         for (name, agency) in &facts.agencies {

@@ -82,8 +82,7 @@ pub(super) fn group(file: &str, text: &str) -> anyhow::Result<Converted<GroupCon
 
 /// Returns whether the node uses a group setting, as opposed to accepting and ignoring it for compatibility with FISCO.
 ///
-/// Ignored settings have no default. The only effective settings without a default are limits and lists, which are
-/// recognised by their section.
+/// A setting is used if it has a default value, or is in one of the INI sections for optional limits and lists.
 fn has_effect(setting: &Setting) -> bool {
     setting.default.is_some() || ["flow_control", "retention", "sdk_allowlist"].contains(&setting.section)
 }

@@ -26,8 +26,9 @@ use crate::terminal::output::{self, Format};
 /// The contents of an SDK folder's files, by file name. One of the files is a private key.
 pub type Files = BTreeMap<String, String>;
 
-/// The files of an SDK folder, in the order in which they are written. The configuration comes first because its
-/// heading identifies the folder as the agency's, which allows an interrupted run to be repeated.
+/// The files of an SDK folder, in the order in which they are written. The configuration comes first because the
+/// command overwrites only a folder whose configuration has this agency's heading, and an interrupted run must be
+/// repeatable.
 const FILES: [&str; 4] = [sdk::CONFIG, sdk::TRUST, sdk::CERTIFICATE, sdk::KEY];
 
 /// The arguments of the `sdk` command, shared by `althing` and `kubectl althing`.

@@ -28,7 +28,8 @@ pub struct Approval {
     /// The current value that the change would replace, in the notation of the manifests.
     pub from: String,
     pub to: String,
-    /// Whether the change is forced, so that it takes effect without liveness attestations from the nodes.
+    /// Whether the change is forced, so that it takes effect without the nodes' signed statements that they are running
+    /// and in sync.
     pub force: bool,
     /// The total weight of the committee members that have voted for the change.
     pub votes: u64,
@@ -64,8 +65,8 @@ fn sentence<S: Serializer>(effect: &Option<Effect>, serializer: S) -> Result<S::
     effect.as_ref().map(ToString::to_string).serialize(serializer)
 }
 
-/// Returns the changes that are open to a vote in `group`. Declared changes that refer to something unknown are
-/// reported in `gaps`.
+/// Returns the changes that are open to a vote in `group`. Changes in the manifests that refer to something unknown,
+/// such as a node without a nodeID, are reported in `gaps`.
 pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut Vec<Gap>) -> Vec<Approval> {
     let Some(name) = &group.name else { return vec![] };
     let Some(view) = &group.chain else {

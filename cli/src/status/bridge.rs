@@ -19,8 +19,8 @@ const SYMBOL_CHARS_MAX: usize = 12;
 const NAME_CHARS_MAX: usize = 48;
 const SENTENCE_CHARS_MAX: usize = 600;
 
-/// The state of a token bridge, combined from the reports of this namespace's agents. Its texts are escaped and
-/// shortened, because they come from untrusted contracts and endpoints.
+/// The state of a token bridge, combined from the reports of this namespace's bridge agents (relayers). Its texts are
+/// escaped and shortened, because they come from untrusted contracts and endpoints.
 ///
 /// `token`, `sums`, `chains`, `changes` and `transfers` all come from the agent with the least severe problems.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -34,15 +34,16 @@ pub struct BridgeState {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub foreign_group: Option<String>,
     pub verdict: BridgeVerdict,
-    /// The number of signatures that a transfer needs, according to the group's bridge contracts or, if no agent
-    /// reports those, the manifest.
+    /// The number of signatures that a transfer needs, according to the group's bridge contracts or, if no bridge agent
+    /// (relayer) reports those, the manifest.
     pub threshold: usize,
-    /// The bridge's signers, sorted by agency name.
+    /// The agencies that sign the bridge's transfers, sorted by name.
     pub signers: Vec<SignerState>,
     /// The message of the Bridge's `Ready` condition, if that condition was not true when it was last recorded.
     #[serde(skip)]
     pub obstacle: Option<String>,
-    /// The bridged token, as reported by the agent with the least severe problems, or `None` if it is not known.
+    /// The bridged token, as reported by the bridge agent (relayer) with the least severe problems, or `None` if it is
+    /// not known.
     pub token: Option<Token>,
     pub sums: Option<Sums>,
     pub chains: Option<Sides<ChainStatus>>,
@@ -55,20 +56,21 @@ pub struct BridgeState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum BridgeVerdict {
-    /// The bridge is healthy: all of this namespace's agents are working, apart from suspended ones.
+    /// The bridge is healthy: all of this namespace's bridge agents (relayers) are working, apart from suspended ones.
     Healthy,
-    /// One of this namespace's agents is not working, but the remaining agents may be enough to sign transfers.
+    /// One of this namespace's bridge agents (relayers) is not working, but the remaining agents may be enough to sign
+    /// transfers.
     Impaired,
-    /// Some of this namespace's agents are still catching up with the chains, and none has failed.
+    /// Some of this namespace's bridge agents (relayers) are still catching up with the chains, and none has failed.
     Starting,
     Paused,
-    /// The bridge processes no transfers, because too few agents sign, the contracts are wrong, or the agencies have
-    /// yet to reconcile its two sides.
+    /// The bridge processes no transfers, because too few bridge agents (relayers) sign, the contracts are wrong, or
+    /// the agencies have yet to reconcile its two sides.
     Stopped,
-    /// An agent reports that fewer tokens are locked than there are wrapped tokens.
+    /// A bridge agent (relayer) reports that fewer tokens are locked than there are wrapped tokens.
     Deficit,
     NotDeployed,
-    /// All of this namespace's bridge agents are suspended.
+    /// All of this namespace's bridge agents (relayers) are suspended.
     Suspended,
     Unknown,
 }
@@ -80,46 +82,47 @@ pub struct SignerState {
     pub agency: AgencyName,
     pub account: Option<Address>,
     pub state: AgentHealth,
-    /// The problems that the agent reports, the most severe first.
+    /// The problems that the bridge agent (relayer) reports, the most severe first.
     pub problems: Vec<Problem>,
-    /// Why the agent could not be queried, if it belongs to this namespace and gave no report.
+    /// Why the bridge agent (relayer) could not be queried, if it belongs to this namespace and gave no report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unreachable: Option<Unreachable>,
-    /// The operator's recorded message about the agent. It is set only if the user has no way to query the agent
-    /// directly.
+    /// The operator's recorded message about the bridge agent (relayer). It is set only if the user has no way to query
+    /// the agent directly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     #[serde(skip)]
     pub log: Option<PathBuf>,
 }
 
-/// The health of a bridge agent. If several states apply, the most severe one is used.
+/// The health of a bridge agent (relayer). If several states apply, the most severe one is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum AgentHealth {
     Works,
-    /// The agent has not yet caught up with both chains.
+    /// The bridge agent (relayer) has not yet caught up with both chains.
     Starting,
-    /// The agent has a problem and is not ready, but may still be signing transfers.
+    /// The bridge agent (relayer) has a problem and is not ready, but may still be signing transfers.
     Impaired,
-    /// The agent is running, but has stopped signing.
+    /// The bridge agent (relayer) is running, but has stopped signing.
     Halted,
-    /// The agent is not running, or does not respond.
+    /// The bridge agent (relayer) is not running, or does not respond.
     Down,
-    /// The agent was stopped by `spec.suspend` of its Agency or Consortium.
+    /// The bridge agent (relayer) was stopped by `spec.suspend` of its Agency or Consortium.
     Suspended,
-    /// The agent belongs to an external agency, and runs outside this namespace.
+    /// The bridge agent (relayer) belongs to another agency, and runs outside this namespace.
     External,
     Unknown,
 }
 
 impl BridgeVerdict {
-    /// Returns whether the bridge's contracts would accept a new transfer that the agents would not complete.
+    /// Returns whether the bridge's contracts would accept a new transfer that the bridge agents (relayers) would not
+    /// complete.
     pub const fn is_stop(self) -> bool {
         matches!(self, Self::Stopped | Self::Deficit | Self::Suspended)
     }
 
-    /// Returns the verdict as the status table shows it.
+    /// Returns the bridge's health as the status table shows it.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
@@ -136,7 +139,8 @@ impl BridgeVerdict {
 }
 
 impl BridgeState {
-    /// Returns whether none of the namespace's agents is known to have a problem. No agent runs before the bridge is deployed.
+    /// Returns whether none of the namespace's bridge agents (relayers) is known to have a problem. This is always true
+    /// before the bridge is deployed, because no agent runs then.
     pub fn is_ready(&self) -> bool {
         let is_ready = |it: &SignerState| {
             matches!(
@@ -147,12 +151,12 @@ impl BridgeState {
         self.verdict == BridgeVerdict::NotDeployed || self.own_signers().all(is_ready)
     }
 
-    /// Returns the signers whose agents belong to this namespace.
+    /// Returns the signing agencies whose bridge agents (relayers) belong to this namespace.
     pub fn own_signers(&self) -> impl Iterator<Item = &SignerState> {
         self.signers.iter().filter(|it| it.state != AgentHealth::External)
     }
 
-    /// Returns the number of the bridge's agents that are in `state`.
+    /// Returns the number of the bridge's agents (relayers) that are in `state`.
     pub fn count(&self, state: AgentHealth) -> usize {
         self.signers.iter().filter(|it| it.state == state).count()
     }
@@ -186,7 +190,7 @@ impl BridgeState {
     }
 }
 
-/// Returns the state of every bridge that has a manifest or an agent in the namespace, sorted by name.
+/// Returns the state of every bridge that has a manifest or a bridge agent (relayer) in the namespace, sorted by name.
 pub(super) fn all(observation: &Observation) -> Vec<BridgeState> {
     let declared = observation.manifests.iter().flat_map(|it| it.bridges.keys());
     let running = observation.agents.keys().map(AgentName::bridge);

@@ -71,8 +71,8 @@ impl Observation {
         answers.filter_map(|(node, answer)| Some((node, answer.report.as_ref().ok()?)))
     }
 
-    /// Returns the ids of the groups that the backend knows, and of those that a node runs or has failed to run. A node
-    /// also reports groups that an administrator has stopped, but those reports do not count.
+    /// Returns the ids of the groups that the backend knows, and of those that a node runs or has failed to run. A
+    /// node's report of a group that an administrator has stopped on it does not add that group.
     pub(super) fn group_ids(&self) -> BTreeSet<GroupId> {
         let run = self.answers.values().flat_map(|answer| {
             let groups = answer.report.iter().flat_map(|report| &report.groups);

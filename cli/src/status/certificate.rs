@@ -14,8 +14,8 @@ pub struct Certificate {
     pub kind: IdentityKind,
     /// The name of the Consortium, Agency or Node that the certificate belongs to.
     pub holder: String,
-    /// Whether the certificate's private key is in this namespace. For a chain certificate, this is true if the
-    /// namespace is the consortium's registrar.
+    /// Whether the certificate's private key is in this namespace. For a root certificate, this is true if the
+    /// namespace runs the consortium's root CA.
     pub is_own: bool,
     /// The common name of the certificate's issuer.
     pub issuer: String,

@@ -122,7 +122,7 @@ impl StatusClient {
         try_join_all(clients.iter().map(Self::fetch)).await
     }
 
-    /// Observes the namespace, and adds each group's governance state.
+    /// Reads the namespace's objects, queries its nodes, and adds each group's governance state.
     pub(crate) async fn observe(&self) -> anyhow::Result<Observation> {
         let mut observation = self.backend.observe().await?;
         let ids = observation.group_ids();

@@ -8,7 +8,7 @@ use althing_operator::governance::{AgencyRequest, Names};
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::{Address, NodeId};
 
-/// The namespace's nodes, accounts and declared changes, without chain state.
+/// The namespace's nodes and accounts, and the governance changes that its manifests declare. It holds no chain state.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceIndex {
     pub namespace: Namespace,
@@ -17,7 +17,7 @@ pub struct NamespaceIndex {
     pub accounts: BTreeMap<AgencyName, Address>,
     /// The agencies whose governance keys are in this namespace, so that they can vote from here.
     pub own: BTreeSet<AgencyName>,
-    /// The state that the manifests declare for each group.
+    /// The desired governance state (`spec.agreed`) that the manifests declare for each group.
     pub agreed: BTreeMap<GroupName, Agreed>,
     /// The changes that agencies without a committee seat have requested, by group.
     pub asks: BTreeMap<GroupName, Vec<AgencyRequest>>,

@@ -35,9 +35,9 @@ pub struct NamespaceStatus {
     pub namespace: Namespace,
     pub platform: Platform,
     pub edition: Cryptography,
-    /// The local and external agencies, sorted by name.
+    /// All known agencies, whether run in this namespace or elsewhere, sorted by name.
     pub agencies: Vec<AgencyState>,
-    /// The local and external nodes, sorted by name.
+    /// All known nodes, whether run in this namespace or elsewhere, sorted by name.
     pub nodes: Vec<NodeState>,
     /// The groups, sorted by id.
     pub groups: Vec<GroupState>,
@@ -76,13 +76,13 @@ pub struct AgencyState {
     pub seats: BTreeMap<GroupId, u32>,
 }
 
-/// The state of a local or external node, including its role and health in each of its groups.
+/// The state of a node in this namespace or elsewhere, including its role and health in each of its groups.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeState {
     pub namespace: Namespace,
     pub name: NodeName,
-    /// The agency that runs the node, or `None` for an external node whose manifest cannot be read.
+    /// The agency that runs the node, or `None` for a node that is run elsewhere and whose manifest cannot be read.
     pub agency: Option<AgencyName>,
     /// The node's nodeID (its public key), or `None` if its key has not been generated yet.
     pub node_id: Option<NodeId>,
@@ -158,16 +158,17 @@ pub struct MemberState {
     /// The state of this ledger's backups, or `None` if the node makes no backups or does not run the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<althing_types::backup::BackupStatus>,
-    /// The node's incarnation, reported while it abstains from consensus because it may have lost its votes. A recovery
-    /// document that lists this value lets the node vote again.
+    /// The random identifier of the node's vote log, reported while the node casts no consensus votes because that log
+    /// may have lost earlier ones. Listing it in a quorum-recovery document, with which the committee restarts the
+    /// group, lets the node vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incarnation: Option<althing_types::B256>,
     /// How far back the node's blocks and states reach. It is reported only if the node lacks old data or has a
     /// retention limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub past: Option<althing_types::available_range::PastStatus>,
-    /// The node's checkpoints, and the members that it knows to have all historical states. This is `None` unless the
-    /// node has opened the ledger.
+    /// The node's checkpoints (blocks that serve as trust anchors for syncing), and the members that it knows to have
+    /// all historical states. This is `None` unless the node has opened the ledger.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryStatus>,
     /// The node's explanation of why it is not ready in this group, if it is not.
@@ -230,8 +231,8 @@ pub struct GroupState {
     /// local node responds.
     #[serde(rename = "liveSealers", serialize_with = "count")]
     pub live: Vec<NodeId>,
-    /// An upper bound on the number of sealers that can vote. External sealers are counted unless a local sealer
-    /// reports that they are not live.
+    /// An upper bound on the number of sealers that can vote. Sealers that are run elsewhere are counted unless a
+    /// sealer of this namespace reports that they are not live.
     #[serde(skip)]
     pub possible_voters: usize,
     pub quorum: usize,
@@ -266,7 +267,7 @@ pub struct GroupState {
     /// The group's governance state, or `None` if no node supplied it.
     #[serde(skip)]
     pub chain: Option<ChainView>,
-    /// The access permissions that are in force in the group. The list is empty if none were ever set.
+    /// The group's current `read`, `send` and `deploy` permissions. The list is empty if none were ever set.
     #[serde(skip)]
     pub permissions: Vec<PermissionStatus>,
 }
@@ -317,8 +318,8 @@ pub enum Verdict {
 }
 
 impl NamespaceStatus {
-    /// Returns whether all of this namespace's nodes, bridge agents and objects are ready or suspended. Anything that
-    /// the user is not permitted to read is ignored.
+    /// Returns whether all of this namespace's nodes, bridge agents (relayers) and objects are ready or suspended.
+    /// Anything that the user is not permitted to read is ignored.
     pub fn is_healthy(&self) -> bool {
         self.own_nodes()
             .all(|it| it.state.is_as_declared() || it.state == NodeHealth::Unknown)
@@ -326,12 +327,12 @@ impl NamespaceStatus {
             && self.objects.iter().all(|it| it.state.is_ready())
     }
 
-    /// Returns the local or external node with this name, if there is one.
+    /// Returns the node with this name, whether it is run in this namespace or elsewhere.
     pub fn node(&self, name: &str) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.name.as_str() == name)
     }
 
-    /// Returns the local or external node with this nodeID, if there is one.
+    /// Returns the node with this nodeID, whether it is run in this namespace or elsewhere.
     pub fn node_by_id(&self, id: &NodeId) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.node_id.as_ref() == Some(id))
     }
@@ -352,8 +353,8 @@ impl NamespaceStatus {
         self.groups.iter().find(|group| group.id == id)
     }
 
-    /// Returns the local and external nodes that run a group, should run it or are members on its chain, each with its
-    /// state in that group.
+    /// Returns the nodes, in this namespace or elsewhere, that run a group, should run it or are members on its chain,
+    /// each with its state in that group.
     pub fn members(&self, id: GroupId) -> impl Iterator<Item = (&NodeState, &MemberState)> {
         self.nodes.iter().filter_map(move |node| Some((node, node.member(id)?)))
     }
@@ -363,13 +364,15 @@ impl NamespaceStatus {
         self.reported_members(id, |history| &history.archive_nodes)
     }
 
-    /// Returns the names of the connected members that have all states of a group at present, including its archive nodes.
+    /// Returns the names of the connected members that have all historical states of a group at present, including its
+    /// archive nodes.
     pub fn nodes_with_all_states(&self, id: GroupId) -> Vec<String> {
         self.reported_members(id, |history| &history.with_all_states)
     }
 
-    /// Returns the sorted names of all nodes that appear in the selected `list` of any local member's report. A node
-    /// that has left the group still lists itself, so its report is ignored.
+    /// Returns the sorted names of the nodes that this namespace's members of a group report as holding historical
+    /// states. `list` selects which list of each report to read. A node that has left the group still lists itself, so
+    /// its report is ignored.
     fn reported_members(&self, id: GroupId, list: fn(&HistoryStatus) -> &Vec<NodeId>) -> Vec<String> {
         let members = self.members(id).filter(|(_, member)| !member.is_outside());
         let ids = members.filter_map(|(_, member)| member.history.as_ref()).flat_map(list);
@@ -409,8 +412,8 @@ impl MemberState {
             .is_some_and(|(history, height)| is_below_checkpoint(history, height))
     }
 
-    /// Returns whether the node's external database is unusable. The node then cannot record its votes, although the
-    /// group halts only after a delay.
+    /// Returns whether the node's external database is unusable. The node then cannot record its consensus votes, even
+    /// if it does not yet report the group as halted.
     pub const fn lacks_store(&self) -> bool {
         matches!(
             &self.store,
@@ -454,7 +457,7 @@ impl GroupState {
 }
 
 impl Verdict {
-    /// Returns the verdict as the status table shows it.
+    /// Returns the group's health as the status table shows it.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",

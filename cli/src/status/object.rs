@@ -192,7 +192,8 @@ pub struct ObjectSummary {
     pub certificate_not_after: Option<jiff::Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub genesis_hash: Option<althing_types::B256>,
-    /// Why one more failure would stop this Group. `None` if the group is too small to tolerate any failure.
+    /// The message of a Group's `QuorumAtRisk` condition, which says why one more failure would stop the group. `None`
+    /// if that condition is not true, or if the group is too small to tolerate any failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_risk: Option<String>,
 }
@@ -203,7 +204,8 @@ fn kind_and_name<S: serde::Serializer>(object: &ObjectRef, serializer: S) -> Res
 
 /// Summarises every object of a cluster's namespace, and those that they refer to but that do not exist.
 ///
-/// Returns none on a machine, where no operator keeps the conditions up to date.
+/// Returns an empty list if the nodes run as local processes, because no operator then keeps the status conditions up
+/// to date.
 pub(super) fn all(observation: &Observation) -> Vec<ObjectSummary> {
     let (Platform::Cluster, Some(manifests)) = (observation.platform, &observation.manifests) else {
         return vec![];

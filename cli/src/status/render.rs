@@ -37,7 +37,7 @@ struct Report<'a> {
     unknown: Vec<String>,
 }
 
-/// An access permission that is in force in a group, with the namespace and the group's name for display.
+/// A group's current `read`, `send` or `deploy` permission, with the namespace and the group's name for display.
 #[derive(Serialize)]
 struct Permission<'a> {
     namespace: &'a Namespace,
@@ -222,8 +222,8 @@ fn space_notes(status: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
     notes
 }
 
-/// Returns the nodes that are run outside these namespaces. A local node that awaits its first start is not marked
-/// `is_own` yet, and is excluded by its state `Stopped`.
+/// Returns the nodes that are run outside these namespaces. Nodes in the state `Stopped` are excluded even if `is_own`
+/// is false, because they belong to these namespaces and only await their first start.
 fn external_nodes(statuses: &[NamespaceStatus]) -> impl Iterator<Item = &NodeState> {
     let nodes = statuses.iter().flat_map(|it| &it.nodes);
     nodes.filter(|it| !it.is_own && it.state != NodeHealth::Stopped)

@@ -28,7 +28,7 @@ pub enum Outcome {
         needed: u64,
     },
     Passed,
-    /// A different change to the same node, seat or setting passed first.
+    /// A different change to the same node, committee seat or setting passed first.
     Overtaken,
 }
 
@@ -48,8 +48,8 @@ impl Outcome {
 ///
 /// # Errors
 ///
-/// Fails if the group's state or genesis is unknown, if the agency is not local, has no committee seat or has no vote
-/// to withdraw, or if the group lacks the quorum to record the transaction.
+/// Fails if the group's state or genesis is unknown, if the agency is run elsewhere, has no committee seat or has no
+/// vote to withdraw, or if the group lacks the quorum to record the transaction.
 pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
     let name = &approval.group;
     let program = status.platform.program();

@@ -17,7 +17,7 @@ use crate::terminal::paint::Painter;
 
 pub use cast::{Outcome, act, cast, outcome};
 
-/// The minimum number of hex digits of a change's id that the user must give to select that change.
+/// The minimum number of hex digits of a governance change's id that the user must give to select that change.
 const ID_LETTERS_MIN: usize = 6;
 /// How long `vote` waits for the group to have a quorum before it gives up. Nodes that have just started need a moment
 /// to connect to each other.
@@ -110,8 +110,8 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
     Ok(true)
 }
 
-/// Finds the open change whose id begins with `text`. Fails if the prefix is too short or does not match exactly one
-/// change.
+/// Finds the pending governance change whose id begins with `text`. Fails if the prefix is too short or does not match
+/// exactly one change.
 fn find<'a>(status: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approval> {
     let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
     ensure!(

@@ -83,8 +83,8 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
     }
 }
 
-/// Returns the translated title of a pending change. If the chain could not be read, the title is derived from the text
-/// in the Group's status.
+/// Returns the translated title of a pending governance change. If the chain could not be read, the title is derived
+/// from the text in the Group's status.
 pub(crate) fn title_of(cx: &Context, approval: &Approval) -> String {
     let Approval { subject, from, to, .. } = approval;
     let index = &cx.status.index;

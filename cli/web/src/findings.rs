@@ -175,8 +175,8 @@ fn in_chinese(symptom: &Symptom) -> String {
     fixed.to_owned()
 }
 
-/// Returns a warning that the list of pending changes may be incomplete, if the manifests cannot be read. A declared
-/// change is then unknown until somebody votes for it.
+/// Returns a warning that the list of pending governance changes may be incomplete, if the manifests cannot be read. A
+/// change that only the manifests propose is then unknown until somebody votes for it.
 pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
     cx.status.gaps.iter().find(|it| matches!(it, Gap::Manifests(_)))?;
     let text = t!(

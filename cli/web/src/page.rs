@@ -13,7 +13,7 @@ pub enum Section {
     Bridges,
     Certificates,
     History,
-    /// The section of the forms that generate manifests.
+    /// The navigation entry for the forms that generate manifests.
     Make,
     /// The page belongs to no section, so no navigation entry is highlighted.
     Other,

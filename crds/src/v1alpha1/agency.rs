@@ -11,8 +11,8 @@ use super::common::{Attestation, FactSource};
 use super::group::AgreedMember;
 use super::template::Template;
 
-/// A CEL rule that makes an external agency's governance account immutable once the operator has accepted it. A value
-/// that was never accepted can still be corrected.
+/// A CEL rule that makes the voting account of an agency managed elsewhere (`spec.external.governanceAccount`)
+/// immutable once the operator has accepted it into the status. A value that was never accepted can still be corrected.
 const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) \
     || !has(oldSelf.spec.external.governanceAccount) || !has(oldSelf.status) || !has(oldSelf.status.governanceAccount) \
     || oldSelf.spec.external.governanceAccount.lowerAscii() != oldSelf.status.governanceAccount.lowerAscii() \
@@ -66,8 +66,8 @@ pub struct AgencySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// The public data of an agency that is managed outside this namespace, usually imported from that agency's bundle.
-    /// If this field is set, the operator generates no keys for the agency.
+    /// The public data of an agency that is managed outside this namespace, usually imported from the file of manifests
+    /// (bundle) that it exports. If this field is set, the operator generates no keys for the agency.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalAgency>,
     /// Selects the changes that the agency votes for automatically. Defaults to `Manifest`.
@@ -127,19 +127,20 @@ pub struct ExternalAgency {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub genesis: Vec<SignedGenesis>,
-    /// The agency's signed requests for node roles or a committee seat, in groups where it cannot vote itself. A
-    /// committee member votes for a request only if its own Group manifest declares the same change.
+    /// The agency's signed requests for node roles or a seat on the governance committee, in groups where it cannot
+    /// vote itself. A committee member votes for a request only if its own Group manifest declares the same change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub requests: Vec<SignedRequests>,
 }
 
-/// The chain certificates that all running nodes of an agency report as trusted and presented.
+/// Digests of the root CA certificates that all running nodes of an agency trust, and of the agency certificate that
+/// they present.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyTrust {
-    /// SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64 hex digits.
+    /// SHA-256 over the set of root CA certificates that the agency's nodes trust, `0x` and 64 hex digits.
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub certificates: String,
     /// SHA-256 of the agency certificate (DER) that issued the nodes' certificates, `0x` and 64 hex digits.
@@ -159,7 +160,7 @@ pub struct SignedRequests {
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["node".to_string()]))]
     pub members: Vec<AgreedMember>,
-    /// The requested committee seat.
+    /// The seat that the agency requests on the group's governance committee.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seat: Option<RequestedSeat>,
     /// The agency's signature over these requests.
@@ -214,17 +215,18 @@ pub struct AgencyStatus {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// For an external agency, the highest attestation sequence number accepted for each of its Nodes. An entry is kept
-    /// after its Node is deleted, so that older data cannot be replayed.
+    /// For an agency that is managed elsewhere, the highest accepted sequence number of the signed data about each of
+    /// its Nodes. An entry is kept after its Node is deleted, so that older data cannot be replayed.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub node_sequences: BTreeMap<String, i64>,
-    /// The certificate signing request in PEM, to be sent to the registrar if the consortium's root key is held
-    /// elsewhere.
+    /// The agency's certificate signing request in PEM. If another organisation holds the consortium's root key, send
+    /// the request to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate_signing_request: Option<String>,
-    /// SHA-256 of the signing request (DER), 64 hex digits. The registrar lists it in `spec.registrar.admit`.
+    /// SHA-256 of the certificate signing request (DER), 64 hex digits. The holder of the consortium's root key
+    /// approves the request by listing this value in `spec.registrar.admit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub csr_fingerprint: Option<String>,
@@ -233,7 +235,8 @@ pub struct AgencyStatus {
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
     /// The PEM certificate of the agency's separate P-256 CA for clients. Clients verify the agency's nodes against it,
-    /// and it issues the sdk and admin certificates. Set only for a local agency with `SM` cryptography.
+    /// and it issues the certificates of applications and administrators. Set only with `SM` cryptography, for an
+    /// agency that is managed in this namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub client_authority: Option<String>,
@@ -241,21 +244,25 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
     pub governance_account: Option<String>,
-    /// The expiry time of the agency certificate or of the client authority's, whichever is earlier.
+    /// The expiry time of the agency certificate or of the agency's separate CA for clients (`clientAuthority`),
+    /// whichever is earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
-    /// For a local agency: the certificates that all of its running nodes trust and present.
+    /// For an agency that is managed in this namespace: digests of the certificates that all of its running nodes trust
+    /// and present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// The agency's signature over its public data. For an external agency, the latest accepted one.
+    /// The agency's signature over its public data. For an agency that is managed elsewhere, the latest signature that
+    /// the operator has accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// The sequence number of the agency's newest bundle, the signed public data that nodes gossip to each other. For a
-    /// local agency this is the newest bundle signed here; for an external agency, the newest received from peers.
+    /// The sequence number of the agency's newest bundle, the signed certificates and addresses that nodes gossip to
+    /// each other. For an agency that is managed in this namespace, this is the newest bundle signed here; for any
+    /// other, the newest received from peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,
-    /// The origin of an external agency's newest public data. For a local agency, it is `Peers` if a certificate newer
-    /// than `spec.certificate` arrived by gossip.
+    /// Whether the newest public data of an agency that is managed elsewhere came from its manifest or by gossip. For
+    /// an agency of this namespace, it is `Peers` if a certificate newer than `spec.certificate` arrived by gossip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<FactSource>,
     /// An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`

@@ -58,8 +58,8 @@ pub struct BridgeSpec {
     pub foreign: ForeignChain,
     /// The original ERC-20 token on the foreign chain.
     pub token: BridgeToken,
-    /// The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent. A change takes
-    /// effect when `threshold` of the current signers declare it in their manifests.
+    /// The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent (relayer). A change
+    /// takes effect when `threshold` of the current signers declare it in their manifests.
     #[schemars(length(min = 2, max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub signers: Vec<BridgeSigner>,
@@ -71,8 +71,8 @@ pub struct BridgeSpec {
     /// amount is accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BridgeLimits>,
-    /// The accounts on the group that may receive deposits. If unset, every account may; an empty list allows none. The
-    /// list does not restrict withdrawals.
+    /// The accounts on the group's chain that may receive wrapped tokens for a deposit on the foreign chain. If unset,
+    /// every account may; an empty list allows none. The list does not restrict withdrawals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024), inner(length(equal = 42), regex(pattern = ADDRESS)))]
     pub allow_list: Option<Vec<String>>,
@@ -80,20 +80,21 @@ pub struct BridgeSpec {
     /// it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
-    /// The addresses of the deployed contracts, as printed by `althing bridge deploy`. No agent runs until they are
-    /// set.
+    /// The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent (relayer) runs
+    /// until they are set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contracts: Option<BridgeContracts>,
-    /// Confirms that you have compared both chains after a recovery or restore of the group. The agents stop after such
-    /// an event; to resume them, raise this field to the number given in the `Ready` condition. Defaults to 0.
+    /// Confirms that you have compared the bridge's two chains after the group was restored, or was restarted following
+    /// a permanent loss of quorum. The bridge agents (relayers) stop after such an event; to resume them, raise this
+    /// field to the number given in the `Ready` condition. Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub reconciled: Option<i64>,
 }
 
 impl BridgeSpec {
-    /// Returns the name of the Secret with the foreign chain's endpoints for an agency's agent, or `None` if the
-    /// foreign chain is a group.
+    /// Returns the name of the Secret with the JSON-RPC endpoints through which an agency's bridge agent (relayer)
+    /// reaches the foreign chain, or `None` if that chain is a group.
     pub fn endpoints_secret(&self, agency: &str) -> Option<&String> {
         let shared = self.foreign.endpoints_secret_name.as_ref()?;
         let signer = self.signers.iter().find(|it| it.agency == agency);
@@ -114,7 +115,8 @@ impl BridgeSpec {
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ForeignChain {
-    /// The chain id that every endpoint must report. With `group`, it defaults to that group's.
+    /// The chain id that every JSON-RPC endpoint of the foreign chain must report. If `group` is set, it defaults to
+    /// that group's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub chain_id: Option<i64>,
@@ -123,8 +125,8 @@ pub struct ForeignChain {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
     pub endpoints_secret_name: Option<String>,
-    /// The name of another Group in this namespace that serves as the foreign chain. Every local signer must have a
-    /// node in it. Mutually exclusive with `endpointsSecretName`.
+    /// The name of another Group in this namespace that serves as the bridge's foreign chain. Every signing agency that
+    /// is managed in this namespace must have a node in it. Mutually exclusive with `endpointsSecretName`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub group: Option<String>,
@@ -134,7 +136,8 @@ pub struct ForeignChain {
     pub finality: Option<BridgeFinality>,
 }
 
-/// When a block of the foreign chain counts as final. A deposit that is taken back later is a loss for all holders of the wrapped token.
+/// The rule by which a block of the bridge's foreign chain counts as final. If a reorganisation undoes a deposit after
+/// that, all holders of the wrapped token bear the loss.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[x_kube(validation = Rule::new("has(self.tag) != has(self.depth)").message("exactly one of tag and depth must be given"))]
 pub struct BridgeFinality {
@@ -157,7 +160,7 @@ pub enum FinalityTag {
     Safe,
 }
 
-/// The ERC-20 token.
+/// The original ERC-20 token, which the bridge locks on the foreign chain.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 pub struct BridgeToken {
     /// The address of the token contract on the foreign chain, as a quoted string of `0x` and 40 hex digits.
@@ -172,24 +175,24 @@ pub struct BridgeSigner {
     /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub agency: String,
-    /// The account of the agency's bridge agent, from `status.signers` of that agency's own Bridge. Required for an
-    /// external agency. If set for a local agency, it must match the agent's key.
+    /// The account of the agency's bridge agent (relayer), from `status.signers` of that agency's own Bridge. Required
+    /// for an agency that is managed elsewhere. If set for an agency of this namespace, it must match the agent's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub account: Option<String>,
-    /// The name of a Secret that overrides `foreign.endpointsSecretName` for this local agency, so that the agents do
-    /// not all trust the same provider.
+    /// The name of a Secret that overrides `foreign.endpointsSecretName` for this agency, if it is managed in this
+    /// namespace. Use it so that the bridge agents (relayers) do not all trust the same JSON-RPC provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
     pub endpoints_secret_name: Option<String>,
 }
 
-/// Limits of the amounts, in the token's smallest unit, as decimal digits in quotation marks.
+/// Limits on the amounts that a bridge transfers, each in the token's smallest unit as a quoted decimal number.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeLimits {
-    /// The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the
-    /// agents' gas.
+    /// The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the gas
+    /// of the bridge agents (relayers).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub minimum: Option<String>,
@@ -213,9 +216,9 @@ pub struct BridgeContracts {
     /// The bridge's address on the group, as a quoted string of `0x` and 40 hex digits.
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub home: String,
-    /// The initial owners of the contracts that this agency trusts. Agents refuse contracts that were deployed with a
-    /// lower threshold or with any other owner. It defaults to `signers` and `threshold`, so set it before you replace
-    /// an initial signer or raise the threshold.
+    /// The initial owners of the bridge's contracts that this agency trusts. Bridge agents (relayers) refuse contracts
+    /// that were deployed with a lower threshold or with any other owner. It defaults to `signers` and `threshold`, so
+    /// set it before you replace an initial signer or raise the threshold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founding: Option<BridgeFounding>,
 }
@@ -241,33 +244,35 @@ pub struct BridgeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// The conditions of the bridge. Their types are Ready, Reconciling, Stalled and InSync. Disturbed is present while
-    /// an agent is working but reports a fault outside itself.
+    /// a bridge agent (relayer) is working but reports a fault outside itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// The signers whose accounts are known, including local signers that were removed from the spec but not yet from
-    /// the contracts.
+    /// The bridge's signing agencies whose accounts are known. This includes agencies of this namespace that were
+    /// removed from the spec but not yet from the contracts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub signers: Vec<BridgeSignerStatus>,
 }
 
-/// One signer and, for a local agency, the state of its agent.
+/// An agency that signs a bridge's transfers and, if it is managed in this namespace, the state of its bridge agent
+/// (relayer).
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 pub struct BridgeSignerStatus {
     /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// The account with which the agency's agent signs transfers and pays for gas on both chains.
+    /// The account with which the agency's bridge agent (relayer) signs transfers and pays for gas on both chains.
     #[schemars(length(max = 42))]
     pub account: String,
-    /// The state of a local agency's agent: `Done` while it works, otherwise a condition reason that names the problem.
+    /// The state of the agency's bridge agent (relayer), if it belongs to this namespace: `Done` while it works,
+    /// otherwise a condition reason that names the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub reason: Option<String>,
-    /// A description of the agent's problem and how to fix it.
+    /// A description of the problem of the bridge agent (relayer), and how to fix it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048))]
     pub message: Option<String>,

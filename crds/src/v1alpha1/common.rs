@@ -26,12 +26,13 @@ pub enum DeletionPolicy {
     Delete,
 }
 
-/// The origin of the public data in use: `Manifest` for this object's spec, or `Peers` for a bundle that arrived by
-/// gossip between nodes. The data with the higher sequence number is used.
+/// The origin of the public data, such as certificates and addresses, that is in use for an agency or node: `Manifest`
+/// for this object's spec, or `Peers` for signed data that arrived by gossip between nodes. The data with the higher
+/// sequence number is used.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FactSource {
-    /// The object's manifest.
+    /// The public data of the agency or node comes from its manifest.
     Manifest,
-    /// A bundle that arrived by gossip between nodes.
+    /// The public data of the agency or node arrived by gossip between nodes, signed by the agency.
     Peers,
 }

@@ -60,11 +60,12 @@ pub struct ConsortiumSpec {
     /// chain key (the root CA's private key).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registrar: Option<Registrar>,
-    /// The chain certificates (root CA certificates) that this namespace trusts. A managed registrar's own certificate
-    /// is trusted without being listed.
+    /// The chain certificates (root CA certificates) that this namespace trusts. A certificate that the operator
+    /// generates for `registrar.managed` is trusted without being listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<Trust>,
-    /// The registrar's signed list of revoked nodes, agencies and certificates. Entries cannot be removed.
+    /// The list of revoked nodes, agencies and certificates, signed by the consortium's root CA. Entries cannot be
+    /// removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
     /// The default container image of the nodes in this namespace. An Agency or a Node can override it. Ignored by
@@ -92,38 +93,41 @@ pub enum Cryptography {
     SM,
 }
 
-/// The registrar holds the chain key and signs the certificates of admitted agencies.
+/// The settings of the consortium's root CA (the registrar): where its key comes from, and which agencies it issues
+/// certificates to.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[x_kube(cel, validation = Rule::new("has(self.managed) != has(self.secretName)").message("exactly one of managed and secretName must be given"))]
 #[serde(rename_all = "camelCase")]
 pub struct Registrar {
-    /// Makes the operator generate the chain key and its root certificate. Mutually exclusive with `secretName`.
+    /// Makes the operator generate the key and certificate of the consortium's root CA. Mutually exclusive with
+    /// `secretName`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<ManagedRegistrar>,
-    /// The name of a Secret in this namespace with your own chain key and certificate, as `tls.key` and `tls.crt`.
-    /// Replacing the pair, or naming another Secret, starts a rollover of the chain certificate. If the key is
-    /// encrypted, the Secret must also hold `passphrase`.
+    /// The name of a Secret in this namespace with your own key and certificate for the consortium's root CA, as
+    /// `tls.key` and `tls.crt`. Replacing the pair, or naming another Secret, starts a rollover of the root
+    /// certificate. If the key is encrypted, the Secret must also hold `passphrase`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: Option<String>,
-    /// The external agencies whose certificate signing requests the registrar approves and signs.
+    /// The agencies managed outside this namespace whose certificate signing requests the consortium's root CA approves
+    /// and signs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub admit: Vec<Admission>,
 }
 
-/// Settings of a chain key that the operator generates.
+/// The settings of a consortium's root CA whose key the operator generates.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ManagedRegistrar {
-    /// The validity period of a chain certificate, such as `87600h` (ten years).
+    /// The validity period of a root CA certificate, such as `87600h` (ten years).
     #[serde(default = "chain_validity")]
     #[schemars(length(min = 2, max = 32), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub validity: String,
-    /// The numbers of the trusted chain keys, in ascending order; initially `[1]`. To rotate the key, first set `[1,
-    /// 2]`: the operator generates a second key and signs with it once every node trusts it. Then set `[2]`: the first
-    /// key is distrusted once no node presents a certificate issued under it. Keys are never deleted.
+    /// The numbers of the trusted chain keys (root CA keys), in ascending order; initially `[1]`. To rotate the key,
+    /// first set `[1, 2]`: the operator generates a second key and signs with it once every node trusts it. Then set
+    /// `[2]`: the first key is distrusted once no node presents a certificate issued under it. Keys are never deleted.
     #[serde(default = "first_key")]
     #[schemars(length(min = 1, max = 8), inner(range(min = 1, max = 999)))]
     #[x_kube(validation = Rule::new("self.isSorted() && self.all(k, self.exists_one(other, other == k))").message("keys: ascending, each once"))]
@@ -150,40 +154,42 @@ pub struct Admission {
     pub csr_fingerprint: String,
 }
 
-/// The chain certificates that are trusted.
+/// The consortium's root CA certificates that a namespace trusts.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct Trust {
-    /// Chain certificates in PEM, in addition to the registrar's own. There are several during a rollover.
+    /// The trusted root CA certificates in PEM, in addition to that of `spec.registrar`. There are several during a
+    /// rollover.
     #[serde(default)]
     #[schemars(length(max = 8), inner(length(min = 64, max = 8192)))]
     pub certificates: Vec<String>,
-    /// The SHA-256 fingerprint (DER) of the chain certificate that currently issues agency certificates, as 64 hex
+    /// The SHA-256 fingerprint (DER) of the root CA certificate that currently issues agency certificates, as 64 hex
     /// digits. Required if several certificates are trusted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))]
     pub issuing: Option<String>,
-    /// The agencies that a rollover of the chain certificate does not wait for, each until a deadline. Add one if its
-    /// nodes do not report or do not adopt the new certificate.
+    /// The agencies that a rollover of the root CA certificate does not wait for, each until a deadline. Add one if its
+    /// nodes do not report which certificates they trust, or do not adopt the new one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub waivers: Vec<TrustWaiver>,
 }
 
-/// An agency that a rollover of the chain certificate does not wait for. Its nodes may be disconnected.
+/// Lets a rollover of the root CA certificate proceed before one agency has adopted the new certificate. That agency's
+/// nodes may be disconnected as a result.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct TrustWaiver {
     /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The time at which the waiver expires and a rollover waits for the agency again.
+    /// The time from which a rollover of the root CA certificate waits for the agency again.
     #[serde(deserialize_with = "super::timestamp::required")]
     pub until: Time,
 }
 
-/// The registrar's list of revoked nodes, agencies and certificates.
+/// The list of nodes, agencies and certificates that the consortium's root CA has revoked.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Revocations {
@@ -206,8 +212,8 @@ pub struct Revocations {
     /// For emergencies only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
-    /// The chain key's signature over the list: its values r and s, as 128 hex digits. Omit it in the registrar's
-    /// namespace, where the operator signs the list.
+    /// The root CA's signature over the revocation list: its values r and s, as 128 hex digits. Omit it in the
+    /// namespace that holds the root CA's key, where the operator signs the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$"))]
     pub signature: Option<String>,
@@ -234,19 +240,21 @@ pub struct ConsortiumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub fingerprint: Option<String>,
-    /// All trusted chain certificates in PEM, the issuing one first. Other namespaces copy them into `spec.trust.certificates`.
+    /// All trusted root CA certificates in PEM, the issuing one first. Other namespaces copy them into
+    /// `spec.trust.certificates`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(max = 8192)))]
     pub trusted: Vec<String>,
-    /// In the registrar's namespace: the signed revocation list, which other namespaces copy into `spec.revocations`.
+    /// The signed revocation list, which other namespaces copy into `spec.revocations`. Set in the namespace that holds
+    /// the root CA's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// The agencies whose bundles arrived by gossip but that have no Agency manifest in this namespace. Their data is
-    /// not used.
+    /// The agencies whose signed public data arrived by gossip but that have no Agency manifest in this namespace.
+    /// Their data is not used.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(max = 40)))]
     pub unknown_agencies: Vec<String>,
-    /// The expiry time of the chain certificate.
+    /// The expiry time of the consortium's root CA certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
 }

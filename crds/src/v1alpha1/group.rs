@@ -13,9 +13,9 @@ use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
 use super::permissions::{AgreedPermission, GenesisPermissions, PermissionStatus};
 
-/// The CEL rule that makes `spec.genesis` immutable once it is recorded. Only its hash may be added, and absent
-/// optional fields must stay absent. A genesis that differs from the record may be reverted. A test checks that the
-/// rule lists every field.
+/// The CEL rule that makes `spec.genesis` immutable once the operator has recorded it. Only its hash may be added, and
+/// absent optional fields must stay absent. Edits are allowed while the status reports `GenesisRecordDiffers`, so that
+/// the spec can be changed back to the recorded genesis. A test checks that the rule lists every field.
 const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) \
     || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) \
     || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) \
@@ -90,8 +90,9 @@ pub struct GroupSpec {
     /// never casts or withdraws a vote, and removes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<Agreed>,
-    /// The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
-    /// Nodes apply it if it names their latest block. Keep the newest one: a node that fetches the ledger needs it.
+    /// The document that restarts a group after it has permanently lost its quorum, created by `althing recover` and
+    /// signed by the governance committee. Nodes apply it if it names their latest block. Keep the newest one: a node
+    /// that fetches the ledger needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 131_072))]
     pub recovery: Option<String>,
@@ -155,8 +156,8 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub evm_chain_id: Option<i64>,
-    /// The highest gas limit that a transaction may have. Governance votes and liveness attestations may need
-    /// 10,000,000.
+    /// The highest gas limit that a transaction may have. Governance votes, and the transactions by which nodes attest
+    /// that they are running, may need 10,000,000.
     #[serde(default = "gas_limit")]
     #[schemars(range(min = 10_000_000, max = 9_007_199_254_740_991_i64))]
     pub gas_limit: i64,
@@ -274,7 +275,8 @@ pub enum ConsensusType {
     PBFT,
     /// Crash fault tolerance: any minority of the sealers may fail, but none may be malicious.
     Raft,
-    /// Authority round: the sealers make a block in turn, one in every step. Quorum and finality are PBFT's.
+    /// Authority round: the sealers take turns to produce one block in each fixed time slot (step). Quorum and finality
+    /// are the same as in PBFT.
     Aura,
 }
 
@@ -294,7 +296,7 @@ pub enum EvmHash {
     /// Keccak-256, as Ethereum's contracts expect.
     #[default]
     Keccak256,
-    /// SM3; the SM edition only.
+    /// The Chinese standard hash function SM3. It requires a consortium with `SM` cryptography.
     SM3,
 }
 
@@ -310,7 +312,7 @@ pub enum Predeploy {
     Erc1820,
 }
 
-/// The initial committee.
+/// A group's initial governance committee: the agencies that vote on changes, and the threshold at which a vote passes.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisCommittee {
@@ -345,7 +347,7 @@ const fn weight() -> i32 {
     1
 }
 
-/// The on-chain state that this namespace votes for.
+/// The desired on-chain configuration of a group, for which the agencies of this namespace vote.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Agreed {
@@ -433,7 +435,7 @@ pub struct AgreedSetting {
     pub change: i64,
 }
 
-/// Settings of this namespace only.
+/// The settings of a group that apply only to this namespace and need no vote.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupLocal {
@@ -462,7 +464,8 @@ pub struct GroupLocal {
     pub checkpoint: Option<String>,
 }
 
-/// The Service of a group. A client that it admits reaches every group of the nodes behind it, subject to their permissions.
+/// The settings of the Service that gives clients one address for a group's nodes. A client that may connect can also
+/// reach the other groups of those nodes, subject to each group's permissions.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupService {
@@ -526,7 +529,8 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub observers: Vec<String>,
-    /// The local Nodes that the group has removed although `spec.agreed.members` does not give them the role Free.
+    /// The Nodes managed in this namespace that the group has removed although `spec.agreed.members` does not give them
+    /// the role Free (not a member).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out: Vec<String>,
@@ -552,7 +556,7 @@ pub struct GroupStatus {
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["id".to_string()]))]
     pub changes: Vec<ChangeStatus>,
-    /// The local agencies' signatures over the genesis hash.
+    /// The signatures over the genesis hash by the agencies that are managed in this namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
@@ -565,7 +569,7 @@ pub struct GroupStatus {
     pub requests: Vec<AgencyRequests>,
 }
 
-/// The requests that one agency of this namespace makes to a group.
+/// The signed requests for node roles or a committee seat that one agency of this namespace makes to a group.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyRequests {
@@ -576,14 +580,15 @@ pub struct AgencyRequests {
     pub requests: SignedRequests,
 }
 
-/// A local agency's signature over a group's genesis hash.
+/// The signature over a group's genesis hash by an agency that is managed in this namespace.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisAttestation {
     /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// The checkpoint that the agency offers to new members, in the JSON format of `group.N.checkpoint`.
+    /// The checkpoint (a trusted block that the ledger must contain) that the agency offers to new members, in the JSON
+    /// format of `group.N.checkpoint`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 49152))]
     pub checkpoint: Option<String>,
@@ -591,7 +596,7 @@ pub struct GenesisAttestation {
     pub attestation: Attestation,
 }
 
-/// A change that is voted on.
+/// The progress of the vote on a proposed change to a group's on-chain configuration.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeStatus {

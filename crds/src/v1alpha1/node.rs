@@ -29,8 +29,8 @@ const RESOURCES_ARE_BOUNDED: &str = "!has(self.resources) || ((!has(self.resourc
     && (!has(self.resources.requests) || size(self.resources.requests) <= 16) \
     && (!has(self.resources.claims) || size(self.resources.claims) <= 16))";
 
-/// A CEL rule that makes an external node's nodeID immutable once the operator has accepted it. A value that was never
-/// accepted can still be corrected.
+/// A CEL rule that makes the public key of a node managed elsewhere (`spec.external.nodeId`) immutable once the
+/// operator has accepted it into the status. A value that was never accepted can still be corrected.
 const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.nodeId) \
     || !has(oldSelf.status) || !has(oldSelf.status.nodeId) \
     || oldSelf.spec.external.nodeId.lowerAscii() != oldSelf.status.nodeId.lowerAscii() \
@@ -138,8 +138,8 @@ pub struct NodeSpec {
     /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
-    /// The public data of a node that runs outside this namespace, usually imported from its agency's bundle. If this
-    /// field is set, the operator creates no keys and no pod for the node.
+    /// The public data of a node that runs outside this namespace, usually imported from the file of manifests (bundle)
+    /// that its agency exports. If this field is set, the operator creates no keys and no pod for the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalNode>,
 }
@@ -233,7 +233,8 @@ pub struct NodeRpc {
         )
     )]
     pub dns_names: Vec<String>,
-    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach this port and the channel. Ignored by `althing up`.
+    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach the JSON-RPC port and the
+    /// channel port (for FISCO BCOS SDKs). Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -242,7 +243,7 @@ pub struct NodeRpc {
     pub client_namespaces: Vec<String>,
 }
 
-/// A port clients connect to.
+/// The settings of a node's listener for metrics or for the channel protocol of FISCO BCOS SDKs.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeListener {
@@ -330,7 +331,8 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub image: Option<String>,
-    /// The image that the node ran before its last upgrade. A rollback to this image needs no canary period.
+    /// The image that the node ran before its last upgrade. A rollback to this image skips the canary period, in which
+    /// a single node tries an image first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub previous_image: Option<String>,
@@ -341,25 +343,29 @@ pub struct NodeStatus {
     /// had then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Time>,
-    /// The disruption rule that blocks a pending restart or eviction, such as `QuorumFirst`.
+    /// The name of the safety rule that blocks a pending restart or eviction of the node, such as `QuorumFirst`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub blocked_by: Option<String>,
-    /// The earliest expiry time of the node's certificates: those for peers, for JSON-RPC and for the channel.
+    /// The earliest expiry time of the node's certificates: those for peers, for JSON-RPC and for the channel port of
+    /// FISCO BCOS SDKs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
-    /// The `host:port` at which peers reach the node. For an external node, the latest accepted one.
+    /// The `host:port` at which peers reach the node. For a node that is managed elsewhere, the latest address that the
+    /// operator has accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 261))]
     pub address: Option<String>,
-    /// The node's certificate in PEM. For an external node, the latest accepted one.
+    /// The node's certificate in PEM. For a node that is managed elsewhere, the latest certificate that the operator
+    /// has accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
-    /// The agency's signature over the node's public data. For an external node, the latest accepted one.
+    /// The agency's signature over the node's public data. For a node that is managed elsewhere, the latest signature
+    /// that the operator has accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// The origin of an external node's newest public data.
+    /// Whether the newest public data of a node that is managed elsewhere came from its manifest or by gossip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<super::FactSource>,
 }

@@ -29,7 +29,7 @@ pub struct GenesisPermissions {
     pub deploy: Option<Vec<String>>,
 }
 
-/// The permissions of a group.
+/// The actions that a group's access control can restrict: reading, sending transactions and deploying contracts.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum PermissionName {
@@ -41,14 +41,15 @@ pub enum PermissionName {
     Deploy,
 }
 
-/// The entries that a permission should have.
+/// The desired list of those who hold a group's read, send or deploy permission.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedPermission {
     /// The permission to change: `read` (query the group), `send` (send transactions) or `deploy` (create contracts).
     pub permission: PermissionName,
     /// The complete list of those who get the permission, in the format of `spec.genesis.permissions`. It replaces the
-    /// previous list. Administrators that stay on it keep their own lists of accounts.
+    /// previous list. An `administrator/0x…` entry that stays on it keeps the further accounts that it has allowed on
+    /// the chain.
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
     pub allow: Vec<String>,
     /// The number of this change: the count of changes that the chain has applied to this permission, plus one. The
@@ -57,13 +58,14 @@ pub struct AgreedPermission {
     pub change: i64,
 }
 
-/// The entries that a permission has on the chain.
+/// The current holders of a group's read, send or deploy permission, as read from the chain.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct PermissionStatus {
     /// The name of the permission: `read` (query the group), `send` (send transactions) or `deploy` (create contracts).
     pub permission: PermissionName,
-    /// The holders of the permission, not including the accounts that administrators have added to their own lists.
+    /// The holders of the permission. Administrators among them can allow further accounts on the chain, which are not
+    /// listed here.
     #[schemars(length(max = 128), inner(length(max = 141)))]
     pub allow: Vec<String>,
     /// The number of the last change to this permission, or 0 if it is unchanged since the genesis.

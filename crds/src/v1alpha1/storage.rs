@@ -140,6 +140,6 @@ pub enum StorePhase {
     Stored,
     /// The ledgers are being copied from the external database to the volume.
     MovingOut,
-    /// The volume holds everything again.
+    /// The migration from the external database has finished, and the node's volume holds all its data again.
     MovedOut,
 }

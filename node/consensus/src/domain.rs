@@ -12,14 +12,19 @@ use alloy_primitives::{B256, Bytes};
 use althing_crypto::HashFn;
 use althing_types::recovery::RecoveredHeight;
 
-/// The prefix that is hashed into the signing domain of a recovery, so that the domain cannot equal a genesis hash.
+/// The hash prefix for deriving the signing domain (the chain identifier that consensus signatures cover) of a group
+/// that was restarted after losing its quorum. It keeps that domain from equalling a genesis hash, which is the domain
+/// before any such restart.
 const DOMAIN: &[u8] = b"althing/recovery-domain/v1";
-/// The first byte of a message that is prefixed with a recovery digest. No protocol's own message may begin with it.
+/// The first byte of a consensus message that is prefixed with the digest of a quorum-recovery document. No PBFT or
+/// Raft message may itself begin with this byte.
 const ENVELOPE: u8 = 0x10;
-/// The length of the envelope that precedes a message after a recovery: one kind byte and the recovery's digest.
+/// The length of the prefix that consensus messages carry once a group has been restarted after losing its quorum: one
+/// kind byte and the digest of the recovery document.
 const ENVELOPE_BYTES: usize = 33;
 
-/// Computes the signing domain of each height from the genesis hash and the last recovery.
+/// Computes each height's signing domain: the value that consensus signatures cover to bind them to one chain and
+/// branch. It derives from the genesis hash and the last recovery (a restart of the group after it lost its quorum).
 ///
 /// The last recovery is enough for voting, because no vote is cast below it. To verify an older certificate, supply the
 /// last recovery up to the certificate's height.
@@ -30,7 +35,8 @@ pub struct Domains {
 }
 
 impl From<B256> for Domains {
-    /// Creates the signing domains of a ledger that has this genesis hash and was never recovered.
+    /// Creates the signing domains of a ledger that has this genesis hash and was never restarted after a loss of
+    /// quorum.
     fn from(genesis: B256) -> Self {
         Self {
             genesis,
@@ -40,39 +46,40 @@ impl From<B256> for Domains {
 }
 
 impl Domains {
-    /// Creates the signing domains of a ledger from its genesis hash and its last recovery, if any.
+    /// Creates the signing domains of a ledger from its genesis hash and its last recovery from quorum loss, if any.
     pub const fn new(genesis: B256, recovered: Option<RecoveredHeight>) -> Self {
         Self { genesis, recovered }
     }
 
-    /// Returns a copy whose last recovery is replaced by `recovered`.
+    /// Returns a copy of these signing domains with `recovered` as the last recovery (a restart of the group after it
+    /// lost its quorum).
     #[must_use]
     pub const fn with(self, recovered: Option<RecoveredHeight>) -> Self {
         Self { recovered, ..self }
     }
 
     /// Returns the signing domains to use after block sync has imported the block at `height`, which was certified
-    /// under `recovery`. A known recovery above `height` is kept, because the node has already adopted it or has
-    /// started above this block.
+    /// under `recovery`. A known quorum-recovery document above `height` is kept, because the node has already adopted
+    /// it or has started above this block.
     #[must_use]
     pub fn imported(self, height: u64, recovery: Option<RecoveredHeight>) -> Self {
         self.with(self.recovered.filter(|known| known.height > height).or(recovery))
     }
 
-    /// Returns the height and digest of the last recovery, if there was one.
+    /// Returns the height and digest of the last quorum-recovery document, if there was one.
     pub const fn recovered(&self) -> Option<RecoveredHeight> {
         self.recovered
     }
 
-    /// Returns the digest of the last recovery if it applies at `height`, that is, if it took effect at or below that
-    /// height.
+    /// Returns the digest of the latest recovery document, which restarted the group after it lost its quorum. Returns
+    /// `None` if there is none, or it takes effect above `height`.
     pub fn recovery_of(&self, height: u64) -> Option<B256> {
         let recovered = self.recovered.filter(|recovered| recovered.height <= height);
         recovered.map(|recovered| recovered.digest)
     }
 
-    /// Returns the value that signatures at `height` must cover: the genesis hash or, from a recovery on, a hash of the
-    /// genesis hash and the recovery's digest.
+    /// Returns the value that signatures at `height` must cover: the genesis hash or, once the group has been restarted
+    /// after losing its quorum, a hash of the genesis hash and the digest of the recovery document.
     pub fn at(&self, height: u64, hash: HashFn) -> B256 {
         match self.recovery_of(height) {
             None => self.genesis,
@@ -80,8 +87,8 @@ impl Domains {
         }
     }
 
-    /// Prefixes an outgoing message with the digest of the recovery that applies at `height`. Returns the message
-    /// unchanged if none applies.
+    /// Prefixes an outgoing message with the digest of the quorum-recovery document that applies at `height`. Returns
+    /// the message unchanged if none applies.
     pub fn wrap(&self, height: u64, message: Bytes) -> Bytes {
         match self.recovery_of(height) {
             None => message,
@@ -90,8 +97,8 @@ impl Domains {
     }
 }
 
-/// Splits received bytes into the recovery digest that `Domains::wrap` prefixed, if any, and the consensus message.
-/// Malformed bytes are returned unchanged, for the decoder to refuse.
+/// Splits received bytes into the quorum-recovery digest that `Domains::wrap` prefixed, if any, and the consensus
+/// message. Malformed bytes are returned unchanged, for the decoder to refuse.
 pub fn open_envelope(bytes: &Bytes) -> (Option<B256>, Bytes) {
     match bytes.split_at_checked(ENVELOPE_BYTES) {
         Some(([ENVELOPE, digest @ ..], _)) => (Some(B256::from_slice(digest)), bytes.slice(ENVELOPE_BYTES..)),

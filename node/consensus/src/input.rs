@@ -50,7 +50,8 @@ pub enum Timer {
     Behind,
 }
 
-/// A reason to build a block or to run the round timer. The host turns reasons on and off.
+/// A reason to build a block or to run the round timer. The node reports with `Input::Work` when each begins or ceases
+/// to apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WorkReason {
     /// The pool holds an executable transaction: this node builds a block when it leads. The host must repeat it (`on: true`) for new
@@ -59,14 +60,19 @@ pub enum WorkReason {
     /// The pool has enough transactions to fill a block, and the last block was at least half full. The leader then
     /// skips the minimum block interval.
     Full,
-    /// The group's heartbeat is due: the leader builds a block even without transactions, and the round timer runs.
+    /// The group has been idle for its heartbeat interval, so a block is due: the leader builds one even without
+    /// transactions, and the round timer runs.
     Heartbeat,
-    /// The transaction with this hash was forwarded to the current leader and is still pending, so the round timer runs
-    /// to detect a failed leader.
+    /// The transaction with this hash was forwarded to the current leader and is still pending, so PBFT runs the round
+    /// timer to detect a failed leader.
     ///
-    /// The transaction stops running the timer after three heights that had a local round timeout and were decided
-    /// without it. That count restarts when any waiting transaction is turned off. The host reports only the few
-    /// transactions that a leader would take first; those beyond [`crate::pbft::WAITING_MAX`] are ignored.
+    /// A transaction that no leader includes must not cause view changes for ever. It therefore stops keeping the timer
+    /// running once three heights have timed out on this node and then been decided without it. These counts are reset
+    /// when any tracked transaction is reported as no longer pending (`on: false`), because the pool is then making
+    /// progress.
+    ///
+    /// The node reports only the few transactions that a leader would take first; those beyond
+    /// [`crate::pbft::WAITING_MAX`] are ignored.
     Waiting(B256),
 }
 
@@ -110,16 +116,17 @@ pub struct Start {
     /// It is set when the vote log is absent, outdated or ahead of the ledger, and block sync determines the value. It
     /// is 0 in a new group, and `u64::MAX` until a second `Start` supplies the height.
     ///
-    /// The state machine writes the value to the log, so later starts pass `None`. A log without an abstention record,
-    /// or whose last one is `u64::MAX`, counts as absent.
+    /// The state machine writes the value to the log, so later starts pass `None`. A log without such a record
+    /// (`Record::Abstain`), or whose last one is `u64::MAX`, counts as absent.
     pub abstain_through: Option<u64>,
-    /// The last recovery up to the starting height, which determines the signing domain.
+    /// The last recovery from quorum loss up to the starting height, which determines the signing domain.
     pub recovered: Option<RecoveredHeight>,
 }
 
 impl Start {
-    /// Returns the signed records of the vote log that must be restored. Records at heights where the node abstains are
-    /// left out: it does not vote there, and they may belong to another signing domain.
+    /// Returns the signed records of the vote log that must be restored. It leaves out the heights at which the node
+    /// must not vote because it may have lost votes. Records there are not needed, and may have been signed for an
+    /// abandoned branch of the chain.
     pub(crate) fn votes(&self) -> Vec<Record> {
         let through = self.abstain_through.or_else(|| Record::abstention(&self.log));
         let through = through.filter(|through| *through != u64::MAX).unwrap_or(0);
@@ -160,7 +167,8 @@ pub enum Input {
         sealers: SealerSet,
         /// The sealers of the height after the imported block.
         next_sealers: SealerSet,
-        /// The last recovery at or below the imported block, which determines the signing domain of its certificate.
+        /// The last recovery from quorum loss at or below the imported block, which determines the signing domain of
+        /// its certificate.
         recovery: Option<RecoveredHeight>,
     },
     /// A reason to produce a block, such as pending transactions, has begun or ceased to apply.

@@ -26,8 +26,8 @@ pub struct Limits {
     pub block_bytes: usize,
 }
 
-/// The reason why a message carries a block. The host limits block decoding separately for each role, because a new
-/// leader sends the same block in both.
+/// The reason why a consensus message carries a block: as a proposal, or as a handover to the next leader. Block
+/// decoding is rate-limited separately for each role, because a new leader sends the same block in both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum BlockRole {
     Proposal,
@@ -57,8 +57,8 @@ pub trait Unverified {
     /// contains those bytes verbatim.
     fn block(&self) -> Option<(B256, &Bytes)>;
 
-    /// Decodes the message's block and verifies every signature. `recovery` is the recovery digest that the sender
-    /// prefixed ([`crate::open_envelope`]).
+    /// Decodes the message's block and verifies every signature. `recovery` is the quorum-recovery digest that the
+    /// sender prefixed ([`crate::open_envelope`]).
     ///
     /// # Errors
     ///
@@ -91,11 +91,11 @@ impl Verified {
 /// The reason why a message does not reach the state machine.
 #[derive(Debug, thiserror::Error)]
 pub enum MessageRefusal {
-    /// Sender and receiver follow different recoveries, or only one of them follows any.
+    /// Sender and receiver follow different recoveries from quorum loss, or only one of them follows any.
     #[error("it belongs to another recovery")]
     OtherRecovery,
     /// Too many signatures in the message are from nodes that are not current sealers. The sender may be honest,
-    /// because they may be the sealers of a height that this node has not reached.
+    /// because those signers may be the sealers of a height that this node has not reached.
     #[error("too many of its signers are not sealers")]
     ForeignSigners,
     /// The sender has used up its share of the time for decoding blocks.

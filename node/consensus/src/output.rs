@@ -106,12 +106,14 @@ pub enum Output {
     },
     /// Stop a timer.
     Cancel { timer: Timer },
-    /// Build a block on this parent and answer [`crate::Input::Built`]. A request for a newer slot replaces an older one.
+    /// Build a block on this parent and answer [`crate::Input::Built`]. A request for a later height or view replaces
+    /// an older one.
     Build {
         slot: Slot,
         /// The block to build on.
         parent: Head,
-        /// Whether a block is needed even without transactions. Otherwise only a heartbeat permits an empty one.
+        /// Whether a block is needed even without transactions. Otherwise an empty one is permitted only when the group
+        /// has been idle for its heartbeat interval.
         may_be_empty: bool,
     },
     /// Execute a candidate over its parent, which is the ledger's head, and answer [`crate::Input::Executed`].

@@ -8,14 +8,16 @@ use alloy_primitives::Bytes;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_types::{DecodeError, Recovery};
 
-/// The first byte of an abstention record. A protocol must not begin its own records with any of the kind bytes 5 to 8.
+/// The first byte of an encoded `Record::Abstain` in the vote log. A protocol must not begin its own records with any
+/// of the kind bytes 5 to 8.
 const KIND_ABSTAIN: u8 = 5;
 const KIND_RECOVERED: u8 = 6;
 const KIND_SEQUENCE: u8 = 7;
 const KIND_FORGOTTEN: u8 = 8;
 
 /// The position of a vote log that is kept in an external database, used to detect that the database was rolled back.
-/// Values are ordered by height first, so they also ascend across an abstention, after which the count may be lower.
+/// Values are ordered by height first, so they still ascend when a node that has lost votes resumes at a later height
+/// with a lower count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, RlpEncodable, RlpDecodable)]
 pub struct VoteSequence {
     /// The greatest height at which a vote was recorded.
@@ -29,18 +31,19 @@ pub struct VoteSequence {
 pub enum Record {
     /// A statement that this node signed and must not contradict after a restart, in the protocol's encoding.
     Signed { height: u64, bytes: Bytes },
-    /// The node must not vote up to the height `through`. Every log begins with such a record, because a new log looks
-    /// like a lost one. The last one applies, so a node that crashes while it abstains continues to abstain.
+    /// The node must not vote up to the height `through`. Every vote log begins with such a record, because a new log
+    /// looks like a lost one. The last one applies, so a node that crashes while it abstains continues to abstain.
     Abstain {
-        /// The last height without a vote; 0 for no abstention; `u64::MAX` while the height is undetermined.
+        /// The last height at which the node must not vote; 0 if it may vote at all heights; `u64::MAX` while the
+        /// height is undetermined.
         through: u64,
     },
-    /// The node has adopted this recovery. The record is written before the first vote at the recovered height, and
-    /// voids earlier records from that height on, which were signed in another domain. The node then follows only this
-    /// recovery at that height, or one that replaces it.
+    /// The node has adopted this recovery document, which restarts the group after a loss of quorum. The record is
+    /// written before the first vote on the restarted chain, and voids earlier votes from that height on, which belong
+    /// to the abandoned branch. The node then follows only this recovery at that height, or one that replaces it.
     Recovered(Box<Recovery>),
-    /// The log's current vote sequence. A node with an external database writes it with each vote, to detect a rollback
-    /// later. It is kept until a newer one replaces it.
+    /// The log's current vote sequence (running vote count). A node with an external database writes it with each vote,
+    /// to detect a rollback later. It is kept until a newer one replaces it.
     Sequence(VoteSequence),
     /// Records how far the log has been pruned. It is written before votes are dropped, because the ledger that makes
     /// them unnecessary may later be lost or restored. It is kept until a newer one replaces it.
@@ -61,8 +64,9 @@ impl Record {
     /// that is not a block's height.
     pub const FORGOTTEN: u64 = u64::MAX - 3;
 
-    /// Returns the height that the ledger must reach before the record may be dropped. An abstention is never dropped
-    /// (`u64::MAX`), nor is a recovery, which voids votes above its height.
+    /// Returns the height that the ledger must reach before the record may be pruned from the vote log. It is
+    /// `u64::MAX` (never) for `Abstain`, and for `Recovered`, which must keep voiding the earlier votes above its
+    /// height.
     pub const fn height(&self) -> u64 {
         match self {
             Self::Signed { height, .. } => *height,
@@ -77,8 +81,8 @@ impl Record {
         matches!(self, Self::Signed { .. })
     }
 
-    /// Returns the signed records of `log` that still bind the node. A recovery record voids the earlier votes above
-    /// the block from which it restarts the chain.
+    /// Returns the signed records of `log` that still bind the node. A quorum-recovery record voids the earlier votes
+    /// above the block from which it restarts the chain.
     pub fn in_force(log: Vec<Self>) -> Vec<Self> {
         let mut signed: Vec<Self> = Vec::new();
         for record in log {
@@ -93,7 +97,7 @@ impl Record {
         signed
     }
 
-    /// Returns the last recovery in `log` whose first new block has this height.
+    /// Returns the last recovery from quorum loss in `log` whose first new block has this height.
     pub fn recovery(log: &[Self], height: u64) -> Option<&Recovery> {
         log.iter().rev().find_map(|record| match record {
             Self::Recovered(recovery) if recovery.recovered_height() == height => Some(recovery.as_ref()),
@@ -101,7 +105,7 @@ impl Record {
         })
     }
 
-    /// Returns the height through which the node must not vote according to the log's last abstention record, if it has
+    /// Returns the height through which the node must not vote according to the log's last `Abstain` record, if it has
     /// one.
     pub fn abstention(log: &[Self]) -> Option<u64> {
         log.iter().rev().find_map(|record| match record {

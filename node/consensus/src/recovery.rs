@@ -11,52 +11,53 @@ use alloy_primitives::B256;
 use althing_crypto::HashFn;
 use althing_types::Recovery;
 
-/// The inputs from which a node decides whether a recovery document applies to its next block.
+/// The inputs from which a node decides whether a quorum-recovery document applies to its next block.
 #[derive(Clone, Debug)]
 pub struct RecoveryFacts<'a> {
     /// The height of the newest block.
     pub head: u64,
-    /// The recovery document that the administrator has installed for this ledger, if any.
+    /// The quorum-recovery document that the administrator has installed for this ledger, if any.
     pub installed: Option<&'a Recovery>,
-    /// The reason why the installed recovery document is invalid in the state after the newest block, if it is. It is
-    /// read only if the document names that block's height.
+    /// The reason why the installed quorum-recovery document is invalid in the state after the newest block, if it is.
+    /// It is read only if the document names that block's height.
     pub fault: Option<String>,
-    /// The digest of the recovery that the vote log records for the next height.
+    /// The digest of the quorum-recovery document that the vote log records for the next height.
     pub adopted: Option<B256>,
     pub hash: HashFn,
 }
 
-/// The status of the recovery document that is installed on a node.
+/// The status of the quorum-recovery document that is installed on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Adoption {
-    /// No recovery document is installed.
+    /// No quorum-recovery document is installed.
     Absent,
-    /// The ledger has not yet reached the block from which the recovery restarts the chain.
+    /// The ledger has not yet reached the block from which the quorum-recovery document restarts the chain.
     Pending,
-    /// The recovery applies now: the node must write it to the vote log, and decide the next height under it.
+    /// The quorum-recovery document applies now: the node must write it to the vote log, and decide the next height
+    /// under it.
     Due,
-    /// The recovery is in the vote log, and the node is deciding the next height under it.
+    /// The quorum-recovery document is in the vote log, and the node is deciding the next height under it.
     Adopted,
-    /// The ledger is already beyond the block from which the recovery restarts the chain.
+    /// The ledger is already beyond the block from which the quorum-recovery document restarts the chain.
     Past,
-    /// The recovery document is not applied, for the given reason.
+    /// The quorum-recovery document is not applied, for the given reason.
     Refused(String),
 }
 
-/// The reason why a peer's block is not imported: the block and this node disagree about a recovery. The peer may be
-/// honest.
+/// The reason why a peer's block is not imported: the block and this node disagree about a recovery from quorum loss.
+/// The peer may be honest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OtherBranch {
-    /// The block lacks the recovery with this digest, which the node requires at that height.
+    /// The block lacks the quorum-recovery document with this digest, which the node requires at that height.
     Without(B256),
-    /// The block carries the recovery with this digest, which is neither the installed document nor one of the earlier
-    /// recoveries that it lists.
+    /// The block carries the quorum-recovery document with this digest, which is neither the installed document nor one
+    /// of the earlier recoveries that it lists.
     NotInstalled(B256),
 }
 
 impl OtherBranch {
-    /// Checks that a block carries exactly the recovery that is required at its height. Both arguments are digests, and
-    /// `None` means no recovery.
+    /// Checks that a block carries exactly the quorum-recovery document that is required at its height. Both arguments
+    /// are digests, and `None` means no recovery.
     pub fn check(required: Option<B256>, carried: Option<B256>) -> Result<(), Self> {
         match (required, carried) {
             (Some(required), _) if carried != Some(required) => Err(Self::Without(required)),
@@ -67,7 +68,7 @@ impl OtherBranch {
 }
 
 impl RecoveryFacts<'_> {
-    /// Returns whether the installed recovery document applies at the newest block, or why it does not.
+    /// Returns whether the installed quorum-recovery document applies at the newest block, or why it does not.
     pub fn adoption(&self) -> Adoption {
         let Some(installed) = self.installed else {
             return Adoption::Absent;
@@ -85,14 +86,16 @@ impl RecoveryFacts<'_> {
         }
     }
 
-    /// Checks that a peer's next block carries the recovery that this node expects there, or none if it expects none.
-    /// `carried` is the digest of the block's recovery. The caller verifies the block and the recovery itself.
+    /// Checks that a peer's next block carries the quorum-recovery document that this node expects there, or none if it
+    /// expects none. `carried` is the digest of the block's recovery. The caller verifies the block and the recovery
+    /// itself.
     pub fn check_import(&self, carried: Option<B256>) -> Result<(), OtherBranch> {
         OtherBranch::check(self.vouched_for().or(self.adopted), carried)
     }
 
-    /// Returns the digest of the recovery that the installed document requires at the next height. It takes precedence
-    /// over the vote log, whose recovery may have been replaced while this node was down.
+    /// Returns the digest of the quorum-recovery document that the next block must carry, according to the document
+    /// that the administrator has installed. It takes precedence over the one in the vote log, which may have been
+    /// replaced while this node was down.
     fn vouched_for(&self) -> Option<B256> {
         let installed = self.installed?;
         if self.adoption() == Adoption::Due {

@@ -10,7 +10,8 @@ pub struct Settings {
     pub timeout_ms: u64,
     /// The longest round, in milliseconds.
     pub timeout_ms_max: u64,
-    /// How long a round may last while its leader is disconnected or missed its last turn, until a proposal is seen.
+    /// How long a round may last while its leader is disconnected or timed out when it last led, until a proposal is
+    /// seen.
     pub timeout_ms_absent: u64,
     /// The minimum time between the parent's proposal and the next block, in milliseconds (ADR 0040).
     pub seal_pause_ms: u64,

@@ -24,7 +24,8 @@ pub struct ConsensusStatus {
     pub sealing: bool,
     /// The connected peers of the group, ascending.
     pub connected: Vec<NodeId>,
-    /// The height through which this node casts no vote because its vote log was lost; `None` if it is not abstaining.
+    /// The height through which this node casts no vote because its vote log was lost; `None` if there is no such
+    /// restriction.
     pub abstaining_through: Option<u64>,
     /// Whether the group has halted on this node.
     pub halted: bool,

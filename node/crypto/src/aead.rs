@@ -24,7 +24,7 @@ pub trait Aead: Send + Sync {
     fn open(&self, nonce: &[u8; 12], context: &[u8], text: &mut [u8], tag: &[u8; 16]) -> bool;
 }
 
-/// AES-256 in GCM, the cipher of the standard edition.
+/// AES-256 in GCM, the cipher of the standard cryptographic edition.
 pub(crate) struct Aes256Gcm(LessSafeKey);
 
 impl Aes256Gcm {
@@ -57,7 +57,7 @@ impl Aead for Aes256Gcm {
     }
 }
 
-/// SM4 in GCM, the cipher of the SM edition.
+/// SM4 in GCM, the cipher of the SM cryptographic edition.
 pub(crate) struct Sm4Gcm(AesGcm<Sm4, U12>);
 
 impl Sm4Gcm {

@@ -61,9 +61,9 @@ impl VerifyError {
 /// The elliptic curves that the keys in node and authority certificates may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Curve {
-    /// NIST P-256, the curve of certificates in the standard edition.
+    /// NIST P-256, the curve of certificates in the standard cryptographic edition.
     P256,
-    /// The SM2 curve, used in the SM edition.
+    /// The SM2 curve, used in the SM cryptographic edition.
     Sm2,
 }
 
@@ -91,7 +91,7 @@ impl fmt::Display for Curve {
 }
 
 /// Returns whether `bytes` are exactly a canonical DER `SEQUENCE { r, s }`, the signature format of certificates and
-/// handshakes in both editions.
+/// handshakes in both cryptographic editions (standard and SM).
 pub fn is_signature_in_der(bytes: &[u8]) -> bool {
     let numbers = |inner: &mut SliceReader<'_>| {
         UintRef::decode(inner)?;

@@ -37,7 +37,7 @@ pub(crate) const SM2_NAME: CurveName = CurveName {
     text: "SM2",
     oid: ObjectIdentifier::new_unwrap("1.2.156.10197.1.301"),
 };
-/// The curves of both editions, so that an error can name the curve of a misplaced key.
+/// The curves of both cryptographic editions (standard and SM), so that an error can name the curve of a misplaced key.
 pub(crate) const NAMES: [CurveName; 3] = [P256_NAME, SECP256K1_NAME, SM2_NAME];
 
 /// The order of P-256.

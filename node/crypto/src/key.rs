@@ -17,7 +17,8 @@ pub enum KeyError {
         /// The decoder's error message.
         why: String,
     },
-    /// The key is on the wrong curve: it belongs to the other edition, or an account key and a node key were mixed up.
+    /// The key is on the wrong curve: it belongs to the other cryptographic edition (standard or SM), or an account key
+    /// and a node key were mixed up.
     #[error("a private key on {found}, and wanted is one on {curve}")]
     OtherCurve {
         /// The name of the expected curve.

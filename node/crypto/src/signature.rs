@@ -15,7 +15,8 @@ pub struct AccountSignature {
     pub signer: Signer,
 }
 
-/// The data that identifies a signer. Each edition accepts only its own form, so callers can treat it as opaque.
+/// The part of an account signature that identifies its signer. Each cryptographic edition (standard or SM) accepts
+/// only its own form, so callers can treat it as opaque.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signer {
     /// The parity bit with which the signer's public key is recovered from the signature: whether the y coordinate of
@@ -102,7 +103,8 @@ pub enum SignatureError {
         /// The valid lengths, as text for the message.
         accepted: &'static str,
     },
-    /// The signature identifies its signer in the other edition's way, or has an invalid parity byte.
+    /// The signature identifies its signer in the way of the other cryptographic edition (standard or SM), or has an
+    /// invalid parity byte.
     #[error("the signature does not name its signer {accepted}")]
     Form {
         /// A description of how the signature should identify its signer.

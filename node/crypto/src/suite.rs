@@ -8,7 +8,8 @@ use zeroize::Zeroizing;
 
 use crate::{AccountKey, AccountSignature, Aead, KeyError, NodeKey, SignatureError, trie};
 
-/// The hash function for transactions, blocks, receipts and state: Keccak-256 or SM3, depending on the edition.
+/// The hash function for transactions, blocks, receipts and state: Keccak-256 or SM3, depending on the cryptographic
+/// edition (standard or SM).
 pub type HashFn = fn(&[u8]) -> B256;
 
 /// The hash, signature and encryption algorithms of one edition (standard or SM).
@@ -20,7 +21,7 @@ pub trait Suite: Debug + Send + Sync {
     fn aead(&self, key: &[u8; 32]) -> Box<dyn Aead>;
 
     /// Computes the Merkle root of an ordered list, as Ethereum's trie of `rlp(index) → item`. An empty list has
-    /// Ethereum's Keccak-based empty root in both editions.
+    /// Ethereum's Keccak-based empty root in both cryptographic editions (standard and SM).
     fn ordered_root(&self, items: &[Vec<u8>]) -> B256 {
         trie::ordered_root(self.hash_fn(), items)
     }
@@ -29,7 +30,7 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// Fails if the signature is invalid, or is in the other edition's format.
+    /// Fails if the signature is invalid, or is in the format of the other cryptographic edition (standard or SM).
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError>;
 
     /// Verifies that `account` signed `digest`.
@@ -54,7 +55,7 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// Fails if the text is not a private key on this edition's curve for accounts.
+    /// Fails if the text is not a private key on this suite's curve for accounts.
     fn account_key(&self, pem: &str) -> Result<Arc<dyn AccountKey>, KeyError> {
         self.account_key_of(&*self.account_secret(pem)?)
     }
@@ -70,7 +71,7 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// Fails if the scalar is zero, or too large for this edition's curve for accounts.
+    /// Fails if the scalar is zero, or too large for this suite's curve for accounts.
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError>;
 
     /// Verifies that the node with `public_key` signed `digest`.
@@ -84,7 +85,7 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// Fails if the text is not a private key on this edition's curve for nodes.
+    /// Fails if the text is not a private key on this suite's curve for nodes.
     fn node_key(&self, pem: &str) -> Result<Arc<dyn NodeKey>, KeyError> {
         self.node_key_of(&*self.node_secret(pem)?)
     }
@@ -101,6 +102,6 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// Fails if the scalar is zero, or too large for this edition's curve for nodes.
+    /// Fails if the scalar is zero, or too large for this suite's curve for nodes.
     fn node_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn NodeKey>, KeyError>;
 }

@@ -11,7 +11,8 @@ use crate::HashFn;
 type Leaf<'a> = (Nibbles, &'a [u8]);
 
 /// Computes the root of the Merkle Patricia trie that maps each item's index to the item. An empty list has the
-/// Keccak-based empty root in both editions, because Ethereum clients recognise no other (spec/ledger.md 2).
+/// Keccak-based empty root in both cryptographic editions (standard and SM), because Ethereum clients recognise no
+/// other (spec/ledger.md 2).
 pub(crate) fn ordered_root(hash: HashFn, items: &[Vec<u8>]) -> B256 {
     if items.is_empty() {
         return EMPTY_ROOT_HASH;

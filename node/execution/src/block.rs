@@ -33,7 +33,8 @@ pub struct ExecutedBlock {
     pub code_bytes: Vec<u64>,
     /// The net changes against the parent's state.
     pub changes: ChangeSet,
-    /// Gas used by all transactions. It may exceed the limit that the header names.
+    /// The gas used by all of the block's transactions. It may exceed the header's gas limit, which applies to each
+    /// transaction separately.
     pub gas_used: u64,
     /// The Bloom filter of all logs in the block.
     pub logs_bloom: Bloom,
@@ -53,9 +54,10 @@ pub enum ExecutionError {
     #[error("the block is invalid: {found} {limit}, at most {accepted} are accepted")]
     OverLimit {
         limit: Limit,
-        /// The block's total; for work, the total at the transaction that exceeded the limit.
+        /// The block's total of the limited resource. For work (metered execution time), it is the total up to the
+        /// transaction that exceeded the limit.
         found: u64,
-        /// The maximum allowed.
+        /// The maximum that the exceeded block limit allows.
         accepted: u64,
     },
     /// The state could not be read. This is a local fault, which halts the group on this node.
@@ -153,7 +155,8 @@ impl<'a> Execution<'a> {
     }
 
     /// Applies a transaction's speculative result to the journal if that result is still valid, and returns its
-    /// receipt, work and memory use. Returns `None` if the transaction must be executed normally.
+    /// receipt, work (metered execution time) and memory use. Returns `None` if the transaction must be executed
+    /// normally.
     fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, u64, usize)> {
         let host = &mut self.machine.ctx;
         let adopted;
@@ -168,8 +171,8 @@ impl<'a> Execution<'a> {
         self.speculator.as_ref().map(Speculator::report).unwrap_or_default()
     }
 
-    /// Records the receipt, work and memory use of a transaction whose effects are already in the journal. `loaded` is
-    /// the number of code bytes that the block had loaded before it.
+    /// Records the receipt, work (metered execution time) and memory use of a transaction whose effects are already in
+    /// the journal. `loaded` is the number of code bytes that the block had loaded before it.
     fn include(
         &mut self,
         (mut receipt, work, memory_bytes): (Receipt, u64, usize),
@@ -254,7 +257,8 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Checks the replay protection that a FISCO transaction has in place of a nonce: group, block limit and an unused randomid.
+    /// Checks the replay protection that a FISCO transaction has in place of an account nonce: its chain and group ids,
+    /// its expiry height (`blockLimit`), and that the sender has not recently used its `randomid`.
     fn check_fisco(
         &self,
         fisco: &FiscoTransaction,
@@ -414,8 +418,8 @@ impl<'a> BlockBuilder<'a> {
     }
 
     /// Returns and resets the processor time that [`Self::speculate`] spent on the last offered transaction, or zero if
-    /// it spent none. A timer around [`Self::try_push`] misses this time. The reset ensures that the transaction's
-    /// client is charged only once.
+    /// it spent none. A timer around [`Self::try_push`] misses this time. The reset keeps the caller from counting it
+    /// twice.
     pub fn take_time_ahead(&mut self) -> Duration {
         std::mem::take(&mut self.execution.time_ahead)
     }

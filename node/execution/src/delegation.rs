@@ -22,7 +22,7 @@ use crate::host::Host;
 use crate::system;
 
 /// Recovers the account that signed an EIP-7702 authorisation. Returns `None` if it is invalid or for another chain,
-/// and always in the SM edition, whose signatures do not fit the format.
+/// and always with the Chinese SM cryptography, whose signatures do not fit the format.
 pub(crate) fn authority(suite: &dyn Suite, evm_chain_id: u64, signed: &SignedAuthorization) -> Option<Address> {
     let is_for_this_chain = signed.chain_id.is_zero() || signed.chain_id == U256::from(evm_chain_id);
     if !is_for_this_chain || signed.nonce == u64::MAX {
@@ -44,8 +44,8 @@ struct Request {
     delegate: Address,
 }
 
-/// Applies the transaction's EIP-7702 authorisations, skipping invalid ones, and returns the gas to refund. Their work
-/// has already been counted as intrinsic work.
+/// Applies the transaction's EIP-7702 authorisations, skipping invalid ones, and returns the gas to refund. Their
+/// execution time has already been metered by `intrinsic_work`.
 ///
 /// If a permission is missing, none is applied, and the transaction's first call frame will be denied.
 pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
@@ -98,8 +98,8 @@ pub(crate) fn apply(evm: &mut Machine<'_>) -> Result<u64, TransactError> {
     Ok(existing * host.cfg.gas_params.tx_eip7702_auth_refund_regular())
 }
 
-/// Returns the reason to deny these EIP-7702 authorisations, if any. An account needs no permission to clear its
-/// delegation, so that it can remove harmful code before it is unfrozen.
+/// Returns the reason to deny these EIP-7702 authorisations, if any. The transaction's sender is always checked. An
+/// authorising account that only clears its delegation is not, so that even a frozen account can remove harmful code.
 fn check(host: &mut Host<'_>, requests: &[Request]) -> Result<Option<DenialReason>, StateError> {
     let signer = host.tx.caller;
     let height = host.block.number().saturating_to();

@@ -14,10 +14,10 @@ const QUOTED_BYTES_MAX: usize = 256;
 /// A missing permission. Contracts can read the message as revert data, so its wording is part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub(crate) enum DenialReason {
-    /// The account is frozen.
+    /// The account is frozen: a governance vote has blocked its transactions.
     #[error("account {0:#x} is frozen; a vote of the committee can unfreeze it (unfreezeAccount of 0x1008)")]
     Account(Address),
-    /// The contract is frozen.
+    /// The contract is frozen, which blocks all calls to it.
     #[error(
         "contract {0:#x} is frozen; one of its managers or a seat of the committee can unfreeze it (unfreeze of 0x1007)"
     )]
@@ -34,7 +34,8 @@ pub(crate) enum DenialReason {
          the permission can add it"
     )]
     Unlisted(Permission, Address),
-    /// A contract that is not a registered factory tried to create a contract for a signer who may not deploy.
+    /// A contract tried to create another for a signer who may not deploy. Only contracts that governance has
+    /// registered as factories may do that.
     #[error(
         "account {account:#x} may not deploy, and contract {creator:#x} is no factory in permission deploy of this group; a vote of \
          the committee can add either"

@@ -75,9 +75,9 @@ pub(crate) fn machine<'a>(
 pub(crate) enum TransactError {
     /// The transaction is invalid in this block.
     Invalid(InvalidTransaction),
-    /// The transaction's data, access list and authorisations alone exceed its work limit.
+    /// The transaction's data, access list and authorisations alone exceed its limit on work (metered execution time).
     IntrinsicWork { needed: u64, accepted: u64 },
-    /// The transaction used more work than the block has left.
+    /// The transaction used more work (metered execution time) than the block has left.
     BlockWork { used: u64 },
     /// The transaction would take the block over its limit on loaded contract code.
     BlockCode {
@@ -134,7 +134,7 @@ impl FromStringError for TransactError {
 pub(crate) enum Purpose {
     /// A signed transaction of a block.
     Transaction,
-    /// A signed transaction in FISCO's format, which has no account nonce.
+    /// A signed transaction in the format of FISCO BCOS, which has no account nonce.
     WithoutNonce,
     /// A read-only call: nonce and sender's code are not checked.
     Call,
@@ -145,14 +145,17 @@ pub(crate) enum Purpose {
 /// The limits on a transaction's work (its metered execution time).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WorkBounds {
-    /// The transaction's own work limit. If it exceeds this, it fails but still gets a receipt.
+    /// The transaction's own limit on work (metered execution time). If it exceeds this, it fails but still gets a
+    /// receipt.
     pub(crate) own: u64,
-    /// The work that remains in the block. A transaction that uses more is undone and left out.
+    /// The work (metered execution time) that remains in the block. A transaction that uses more is undone and left
+    /// out.
     pub(crate) block_left: u64,
 }
 
 impl WorkBounds {
-    /// Returns the limits for an execution outside a block, to which only its `own` work limit applies.
+    /// Returns the limits for an execution outside a block, to which only its `own` limit on work (metered execution
+    /// time) applies.
     pub(crate) const fn alone(own: u64) -> Self {
         Self { own, block_left: own }
     }
@@ -195,7 +198,7 @@ pub(crate) fn transact(
     })
 }
 
-/// A revm transaction handler that charges no fees and enforces the work limits.
+/// A revm transaction handler that charges no fees and enforces the limits on work (metered execution time).
 struct FeelessHandler<'a> {
     purpose: Purpose,
     work: WorkBounds,

@@ -27,8 +27,8 @@ const STACK_BYTES: usize = 32 << 10;
 /// table of jump destinations.
 const INIT_CODE_COPIES: usize = 3;
 
-/// The minimum work of an instruction that adds a journal entry or a log. After cheaper instructions, the interpreter
-/// skips the memory accounting.
+/// The minimum work (metered execution time) of an instruction that adds an EVM journal entry or a log. A cheaper
+/// instruction cannot have added either, so the interpreter skips the memory accounting after it.
 pub(crate) const HOLDING_WORK: u64 = 100;
 
 /// The memory accounted to one transaction, call or simulation.
@@ -63,7 +63,8 @@ impl Footprint {
         self.held = self.held.saturating_add(bytes);
     }
 
-    /// Accounts for the accounts and slots of an access list, which produce no journal entries.
+    /// Counts the accounts and slots of an access list towards the transaction's memory limit. Others are counted
+    /// through their EVM journal entries, but these produce none.
     pub(crate) fn hold_listed(&mut self, list: &AccessList) {
         for account in list.iter() {
             self.hold(ACCOUNT_BYTES + account.storage_keys.len() * SLOT_BYTES);

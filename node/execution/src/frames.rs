@@ -114,7 +114,7 @@ fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as
     Ok(next)
 }
 
-/// Frees the buffers of a frame that has ended. revm keeps the frame for as long as the machine lives.
+/// Frees the buffers of a frame that has ended. revm keeps the frame for as long as the EVM instance lives.
 fn release(frame: &mut EthFrame) {
     frame.interpreter.return_data.set_buffer(Bytes::new());
     if matches!(frame.data, FrameData::Create(_)) {
@@ -123,7 +123,7 @@ fn release(frame: &mut EthFrame) {
     }
 }
 
-/// Executes a frame's instructions until it makes a call or ends, counting the work of each.
+/// Executes a frame's instructions until it makes a call or ends, counting the work (metered execution time) of each.
 fn interpret<'a>(
     interpreter: &mut Interpreter<EthInterpreter>,
     instructions: &EthInstructions<EthInterpreter, Host<'a>>,
@@ -161,7 +161,8 @@ fn interpret<'a>(
     action
 }
 
-/// Counts the work and memory for the code that a constructor returns, if that code will be deployed.
+/// Counts the work (metered execution time) and memory for the code that a constructor returns, if that code will be
+/// deployed.
 fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
     let bytes = result.output.len();
     let is_paid = result.gas.remaining() >= host.cfg.gas_params.code_deposit_cost(bytes);
@@ -171,8 +172,8 @@ fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
     }
 }
 
-/// Increments the sender's nonce if the denied transaction is a creation. The EVM would do so when starting the frame,
-/// which never happens.
+/// Increments the sender's nonce if a transaction that failed a permission check is a contract creation. The EVM would
+/// do so when starting the frame, which never happens.
 fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     if evm.ctx.tx.kind.is_create() {
         let caller = evm.ctx.tx.caller;
@@ -182,7 +183,7 @@ fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
 }
 
 /// Computes a new contract's address with the group's hash function, because revm would always use Keccak-256. Also
-/// counts the work for the initialisation code.
+/// counts the work (metered execution time) for the initialisation code.
 fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
     let hash = host.chain.hash;
     let creator = creation.caller();
@@ -202,7 +203,7 @@ fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Resul
 }
 
 /// After a successful creation, sets the contract's code hash with the group's hash function, and records the signer as
-/// its first manager.
+/// its first manager (an account that may freeze it).
 fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
     let FrameResult::Create(created) = result else {
         return Ok(());

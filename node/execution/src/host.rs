@@ -24,7 +24,7 @@ pub(crate) const CANCELLED: &str = "cancelled";
 pub(crate) struct HostContext<'a> {
     /// The protocol version.
     pub(crate) version: u32,
-    /// The addresses of this protocol version's system contracts, and those reserved for others.
+    /// The addresses of this protocol version's system contracts, and those reserved for unimplemented ones.
     pub(crate) system_addresses: Vec<Address>,
     /// A flag that aborts the execution when set.
     pub(crate) cancel: &'a AtomicBool,
@@ -46,7 +46,8 @@ pub(crate) struct HostContext<'a> {
     /// Whether any contract restricts writes to its storage. New restrictions apply from the next block, so this is
     /// read once per transaction.
     pub(crate) has_write_rules: bool,
-    /// The kind of state root that the group uses, which determines the work of a storage write.
+    /// The kind of state root that the group uses, which determines the work (metered execution time) of a storage
+    /// write.
     pub(crate) state: StateKind,
     pub(crate) meter: Meter,
     pub(crate) footprint: Footprint,
@@ -54,13 +55,14 @@ pub(crate) struct HostContext<'a> {
     pub(crate) carried: Footprint,
     /// Whether value transfers are recorded as synthetic logs (see `transfers`). Only simulations enable this.
     pub(crate) traces_transfers: bool,
-    /// The block's total of loaded code, in bytes, above which the current transaction exceeds its own code limit.
+    /// The size of all contract code loaded in this block, in bytes, above which the current transaction fails. It is
+    /// the size at the transaction's start plus the allowance of one transaction.
     pub(crate) code_bytes_max: u64,
     /// The memory limit in bytes that applies to `footprint`. It is the protocol's limit, except in speculative
     /// execution, where it is lower.
     pub(crate) memory_bytes_max: usize,
-    /// The cached slot numbers for permission checks. The work limit bounds this cache and `outputs`, because each
-    /// entry requires a cold access to a contract.
+    /// The cached storage slot numbers for permission checks. Neither this cache nor `outputs` needs a size limit: each
+    /// entry requires a cold access to a contract, and a transaction can afford only so many.
     pub(crate) slots: SlotCache,
     outputs: HashMap<DenialReason, Bytes>,
 }
@@ -97,8 +99,8 @@ impl<'a> HostContext<'a> {
         }
     }
 
-    /// Resets the per-transaction state. `work` is the next transaction's work limit, and `code_bytes` the size of the
-    /// code that the block has loaded so far.
+    /// Resets the per-transaction state. `work` is the next transaction's limit on work (metered execution time), and
+    /// `code_bytes` the size of the code that the block has loaded so far.
     pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
         self.denied = None;
         self.refused = None;

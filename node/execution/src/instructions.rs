@@ -95,7 +95,7 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     }
 }
 
-/// Implements `LOG0` to `LOG4`, and counts additional work for large data.
+/// Implements `LOG0` to `LOG4`, and counts additional work (metered execution time) for large data.
 fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;
@@ -109,8 +109,8 @@ fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecRe
     Ok(())
 }
 
-/// Implements `EXTCODESIZE`. The temporary address of a FISCO table handle has size 1, because Solidity checks the size
-/// before each call.
+/// Implements `EXTCODESIZE`. The temporary address of a FISCO table object (a built-in object that contracts call like
+/// a contract) has size 1, because Solidity checks the size before each call.
 fn code_size<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;

@@ -9,15 +9,16 @@ use crate::prices::precompile_factor;
 
 /// The gas limit of the first attempt to run a precompiled contract, which is enough for most calls.
 const FIRST_OFFER: u64 = 8_192;
-/// The work counted for each attempt that a precompiled contract rejects for lack of gas.
+/// The work (metered execution time) counted for each retry of a precompiled contract. `run` finds a call's cost by
+/// doubling the gas until it suffices.
 const REFUSED_OFFER_WORK: u64 = 100;
 
 /// Runs the precompiled contract that `inputs` addresses, or returns `None` if there is none.
 ///
 /// A precompile reveals its cost only by succeeding, but rejects too little gas before computing anything. It is
-/// therefore retried with twice the gas each time, up to what the remaining work allows. If it fails on its input, its
-/// work is based on the last attempt instead of all the forfeited gas, so that a verifier given an invalid point can
-/// still return false.
+/// therefore retried with twice the gas each time, up to what the remaining work (metered execution time) allows. If it
+/// fails on its input, all the call's gas is forfeited, but work is counted only for the gas of the last attempt. A
+/// calling contract can thus handle the failure, such as an invalid curve point.
 pub(crate) fn run(
     ethereum: &mut EthPrecompiles,
     host: &mut Host<'_>,

@@ -12,7 +12,7 @@ use revm::bytecode::opcode::{
     STATICCALL,
 };
 
-/// The work that each opcode costs in addition to its gas. docs/contracts.md lists the totals.
+/// The work (metered execution time) that each opcode costs in addition to its gas. docs/contracts.md lists the totals.
 pub(crate) const SURCHARGES: [u8; 256] = {
     let mut all = [0; 256];
     let mut opcode = 0;
@@ -34,45 +34,48 @@ pub(crate) const SURCHARGES: [u8; 256] = {
     }
     all
 };
-/// The work per 32 bytes that are hashed or passed to a system contract. It is based on SM3, the slowest hash.
+/// The work (metered execution time) per 32 bytes that are hashed or passed to a system contract. It is based on SM3,
+/// the slowest hash.
 pub(crate) const WORD_WORK: u64 = 64;
-/// Ethereum's gas per 32 hashed bytes, which the interpreter already counts as work.
+/// Ethereum's gas per 32 hashed bytes, which the interpreter already counts as work (metered execution time).
 const HASHED_WORD_GAS: u64 = 6;
-/// The additional work per 32 bytes of initialisation code, which each creation scans for jump destinations.
+/// The additional work (metered execution time) per 32 bytes of initialisation code, which each creation scans for jump
+/// destinations.
 const INIT_CODE_WORD_WORK: u64 = 46;
-/// The number of data bytes in a log that cost no additional work. Each further byte costs `EVENT_BYTE_WORK`, because
-/// it stays on every node's disk.
+/// The number of data bytes in a log that cost no additional work (metered execution time). Each further byte costs
+/// `EVENT_BYTE_WORK`, because it stays on every node's disk.
 const EVENT_BYTES: usize = 128;
 const EVENT_BYTE_WORK: u64 = 24;
 /// The input size of a governance call, in bytes, above which each byte costs `ARGUMENT_BYTE_GAS`. Decoding can be
 /// expensive, because strings may overlap and invalid UTF-8 triples in length.
 const ARGUMENT_BYTES: usize = 256;
 const ARGUMENT_BYTE_GAS: u64 = 16;
-/// The work per byte of deployed code. It is below the 200 gas per byte, so that one transaction can deploy a contract
-/// of the maximum size.
+/// The work (metered execution time) per byte of deployed code. It is below the 200 gas per byte, so that one
+/// transaction can deploy a contract of the maximum size.
 pub(crate) const CODE_BYTE_WORK: u64 = 40;
-/// The additional work per EIP-7702 authorisation, equal to that of `ecRecover`. The authorisation's 25,000 gas cover
-/// writing the account.
+/// The additional work (metered execution time) per EIP-7702 authorisation, equal to that of `ecRecover`. The
+/// authorisation's 25,000 gas cover writing the account.
 pub(crate) const AUTHORIZATION_WORK: u64 = 21_000;
-/// The additional work for calling an account with an EIP-7702 delegation. Checking whether it is frozen requires
-/// hashing its address.
+/// The additional work (metered execution time) for calling an account with an EIP-7702 delegation. Checking whether it
+/// is frozen requires hashing its address.
 pub(crate) const DELEGATED_CALL_WORK: u64 = 300;
-/// The work of checking an account's permission `send` when sending is restricted, which reads one cold slot. The costs
-/// of creations and authorisations already include their checks.
+/// The work (metered execution time) of checking an account's permission `send` when sending is restricted, which reads
+/// one cold slot. The costs of creations and authorisations already include their checks.
 pub(crate) const SEND_CHECK_WORK: u64 = 2_100;
-/// The work that a transaction must have used per byte of output for its receipt to keep that output.
+/// The work (metered execution time) that a transaction must have used per byte of output for its receipt to keep that
+/// output.
 ///
-/// Bytes from storage or from the input always cost more than this. Untouched memory is almost free to return, and
-/// could otherwise fill every node's disk.
+/// Output that was read from storage or from the input has always cost more than this. Untouched memory is almost free
+/// to return, and could otherwise fill every node's disk.
 pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;
 /// The memory limit of a transaction, call or simulation in bytes, as counted by `footprint`. By default a node runs up
 /// to seven at once.
 pub(crate) const MEMORY_BYTES_MAX: usize = 64 << 20;
-/// The maximum gas given to the EVM, regardless of `tx_gas_limit`. An instruction allocates memory before its work is
-/// counted, and this much gas pays for 32 MiB.
+/// The maximum gas given to the EVM, regardless of `tx_gas_limit`. An instruction allocates memory before its work
+/// (metered execution time) is counted, and this much gas pays for 32 MiB.
 pub(crate) const GAS_MAX: u64 = 1 << 31;
-/// The maximum total size of the distinct contracts that a block may load, in bytes. The work limit is not enough,
-/// because loading 256 KiB costs only 2,600 units.
+/// The maximum total size of the distinct contracts that a block may load, in bytes. The limit on work (metered
+/// execution time) is not enough, because loading 256 KiB costs only 2,600 units.
 pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
 /// The maximum size of the contracts that one transaction or call may load, in bytes. It is under a fifth of the
 /// block's limit, so that one transaction cannot fill a block.
@@ -103,8 +106,8 @@ impl WordChange {
             .find(|change| gas >= change.gas())
     }
 
-    /// Returns the work that is counted for this storage write instead of [`Self::gas`]. It is higher with a trie,
-    /// where the slot's whole path is hashed and rewritten.
+    /// Returns the work (metered execution time) that is counted for this storage write instead of [`Self::gas`]. It is
+    /// higher with a trie, where the slot's whole path is hashed and rewritten.
     pub(crate) const fn work(self, state: StateKind) -> u64 {
         match (state, self) {
             (StateKind::Storage, _) => 1_000,
@@ -118,28 +121,29 @@ const fn words(bytes: usize) -> u64 {
     bytes.div_ceil(32) as u64
 }
 
-/// Returns the work, in addition to gas, of hashing `bytes` bytes.
+/// Returns the work (metered execution time), in addition to gas, of hashing `bytes` bytes.
 pub(crate) const fn hash_work(bytes: usize) -> u64 {
     words(bytes).saturating_mul(WORD_WORK - HASHED_WORD_GAS)
 }
 
-/// Returns the work, in addition to gas, of analysing `bytes` bytes of initialisation code.
+/// Returns the work (metered execution time), in addition to gas, of analysing `bytes` bytes of initialisation code.
 pub(crate) const fn init_code_work(bytes: usize) -> u64 {
     words(bytes).saturating_mul(INIT_CODE_WORD_WORK)
 }
 
-/// Returns the work, in addition to gas, of emitting a log with `bytes` bytes of data.
+/// Returns the work (metered execution time), in addition to gas, of emitting a log with `bytes` bytes of data.
 pub(crate) const fn event_work(bytes: usize) -> u64 {
     (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_WORK)
 }
 
-/// Returns the cost, as both gas and work, of decoding `bytes` bytes of input to a governance contract. It is charged
-/// in addition to [`WORD_WORK`].
+/// Returns the cost, as both gas and work (metered execution time), of decoding `bytes` bytes of input to a governance
+/// contract. It is charged in addition to [`WORD_WORK`].
 pub(crate) const fn long_arguments_gas(bytes: usize) -> u64 {
     (bytes.saturating_sub(ARGUMENT_BYTES) as u64).saturating_mul(ARGUMENT_BYTE_GAS)
 }
 
-/// Returns the units of work per unit of gas for the Ethereum precompiled contract at this address.
+/// Returns the units of work (metered execution time) per unit of gas for the Ethereum precompiled contract at this
+/// address.
 pub(crate) const fn precompile_factor(contract: &Address) -> u64 {
     let [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, high, low] = contract.0.0 else {
         return 1;

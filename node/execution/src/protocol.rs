@@ -69,7 +69,7 @@ impl Rules {
         })
     }
 
-    /// Sets the kind of state root, which determines the work of a storage write.
+    /// Sets the kind of state root, which determines the work (metered execution time) of a storage write.
     pub fn with_state(self, state: StateKind) -> Self {
         Self { state, ..self }
     }

@@ -36,7 +36,7 @@ impl RandomId {
 /// The replay protection ids of the FISCO transactions in the last [`BLOCK_LIMIT_BLOCKS`] blocks.
 #[derive(Debug, Default)]
 pub struct RandomIds {
-    /// The height of the newest block that has been added.
+    /// The height of the newest block whose replay protection ids have been added.
     head: u64,
     used: HashSet<RandomId>,
     blocks: VecDeque<Box<[RandomId]>>,
@@ -51,17 +51,19 @@ impl RandomIds {
         }
     }
 
-    /// Returns the heights of the blocks whose ids are needed to detect replays in the block after `head`.
+    /// Returns the heights of the blocks whose transactions' replay protection ids are needed to detect replays in the
+    /// block after `head`.
     pub fn remembered(head: u64) -> RangeInclusive<u64> {
         head.saturating_sub(BLOCK_LIMIT_BLOCKS - 1).max(1)..=head
     }
 
-    /// Returns the height of the newest block that has been added.
+    /// Returns the height of the newest block whose replay protection ids have been added.
     pub const fn head(&self) -> u64 {
         self.head
     }
 
-    /// Adds the ids of the next block, and forgets those of the oldest block if it is no longer needed.
+    /// Adds the replay protection ids of the next block, and forgets those of the oldest block if it is no longer
+    /// needed.
     pub fn follow(&mut self, block: impl IntoIterator<Item = RandomId>) {
         let block: Box<[RandomId]> = block.into_iter().collect();
         self.head += 1;

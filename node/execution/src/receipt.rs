@@ -39,13 +39,14 @@ pub mod status {
     pub const PERMISSION_DENIED: u32 = 25;
     /// A FISCO-format transaction sent input to an address without code.
     pub const CALL_ADDRESS_ERROR: u32 = 26;
-    /// The called contract is frozen.
+    /// The called contract is frozen, which blocks all calls to it.
     pub const CONTRACT_FROZEN: u32 = 30;
-    /// The sender, or a delegating account that the transaction uses, is frozen.
+    /// The sender, or an account with an EIP-7702 delegation that the transaction uses, is frozen (blocked by a
+    /// governance vote).
     pub const ACCOUNT_FROZEN: u32 = 31;
 }
 
-/// The EVM's result for one transaction, with the work and memory that it used.
+/// The EVM's result for one transaction, with the work (metered execution time) and memory that it used.
 pub(crate) struct TransactionResult {
     pub(crate) result: ExecutionResult,
     /// The FISCO status code to report if the result is a revert.

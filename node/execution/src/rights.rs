@@ -134,10 +134,11 @@ impl<'a> SendPermission<'a> {
         Ok(Self { state, mask })
     }
 
-    /// Returns the reason for a pool to reject a transaction whose sender may not send, if any.
+    /// Returns the reason for the transaction pool to reject a transaction whose sender lacks the permission `send`, if
+    /// any.
     ///
-    /// Liveness attestations and the other transactions that nodes make are accepted from any account, but only if
-    /// `from_node` is true. Otherwise a client could fill blocks with false ones.
+    /// The kinds of transaction that nodes generate (`is_of_a_node`), such as signed proofs that a node is running, are
+    /// exempt, but only if `from_node` is true. Otherwise a client could fill blocks with false ones.
     pub fn check(
         &self,
         recovered: &RecoveredTransaction,

@@ -18,7 +18,7 @@ pub(crate) struct ReadError(#[from] pub(crate) StateError);
 
 impl DBErrorMarker for ReadError {}
 
-/// How to treat a missing ancestor hash.
+/// How the EVM treats an earlier block's hash that `BLOCKHASH` requests but the state lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AncestorPolicy {
     /// A missing block hash is an error, because any substitute would make this node's result differ from the others'.
@@ -27,8 +27,8 @@ pub(crate) enum AncestorPolicy {
     MayBeMissing,
 }
 
-/// The parent's state. Values read from it are the baseline for net changes. The EVM journal caches reads for the whole block, so each key
-/// is read once.
+/// The EVM's view of the parent block's state. It remembers the values read, so that the block's net changes can be
+/// computed against them. The EVM journal caches reads for the whole block, so each key is read once.
 pub(crate) struct StateCache<'a> {
     pub(crate) reader: &'a dyn StateReader,
     ancestors: AncestorPolicy,

@@ -82,7 +82,8 @@ pub enum InvalidReason {
         /// The intrinsic gas, which the transaction costs before any code runs.
         needed: u64,
     },
-    /// The transaction's data, access list and authorisations alone exceed the work limit of a transaction.
+    /// The transaction's data, access list and authorisations alone exceed the limit on the work (metered execution
+    /// time) of a transaction.
     #[error(
         "work limit exceeded: its bytes, access list and authorisations need {needed} units of work, and no transaction of this group may do \
          more than {accepted}; divide it, or have the committee vote for a longer consensus_timeout"
@@ -201,8 +202,8 @@ pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
     gas.initial_total_gas().max(gas.floor_gas())
 }
 
-/// Returns the work that a transaction costs before any code runs: its intrinsic gas plus a surcharge per
-/// authorisation.
+/// Returns the work (metered execution time) that a transaction costs before any code runs: its intrinsic gas plus a
+/// surcharge per authorisation.
 pub(crate) fn intrinsic_work(gas: &InitialAndFloorGas, transaction: &TxEnv) -> u64 {
     gas.initial_total_gas() + AUTHORIZATION_WORK * transaction.authorization_list.len() as u64
 }
@@ -215,8 +216,8 @@ fn initial_gas(rules: &Rules, transaction: &TxEnv) -> InitialAndFloorGas {
 ///
 /// # Errors
 ///
-/// Fails if the transaction is for another chain or group, or violates a limit on its size, gas, work or nonce. It is
-/// then invalid in every block with these limits.
+/// Fails if the transaction is for another chain or group, or violates a limit on its size, gas, work (metered
+/// execution time) or nonce. It is then invalid in every block with these limits.
 pub fn check_stateless(
     rules: &Rules,
     limits: &BlockLimits,

@@ -8,8 +8,8 @@ use althing_types::Address;
 /// copies a state scans them to find the strings in use.
 pub const VALUE_ACCOUNTS: [Address; 1] = [CRUD];
 
-/// The base cost, as both gas and work, of reading or writing a byte string. It covers one database access; the slot
-/// and the bytes are charged separately.
+/// The base cost, as both gas and work (metered execution time), of reading or writing a byte string. It covers one
+/// database access; the slot and the bytes are charged separately.
 pub(crate) const VALUE_GAS: u64 = 3_000;
 pub(crate) const READ_BYTE_GAS: u64 = 4;
 /// The gas per byte of a stored byte string. It matches the cost of log data, because both stay on every node's disk.

@@ -42,8 +42,8 @@ impl Revision {
 pub struct Versions(pub &'static [Revision]);
 
 impl Versions {
-    /// The versions that this release supports. A released entry must never change, because old blocks are executed
-    /// with it.
+    /// The protocol versions that this release supports. A released entry must never change, because old blocks are
+    /// executed with it.
     pub const RELEASED: Self = Self(&[Revision::FIRST]);
 
     /// Returns the newest supported protocol version: the last one that changes the EVM's parameters or adds a system

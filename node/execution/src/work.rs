@@ -42,10 +42,10 @@ impl Excess {
 #[derive(Debug, Default)]
 pub(crate) struct Meter {
     budget: u64,
-    /// The remaining work. It is negative once any resource limit is exceeded, so the interpreter needs to test only
-    /// this number.
+    /// The remaining work (metered execution time). It is negative once any resource limit is exceeded, so the
+    /// interpreter needs to test only this number.
     left: i64,
-    /// The exceeded limit, if it is one other than work, such as memory.
+    /// The exceeded limit, if it is one other than work (metered execution time), such as memory.
     other: Option<Excess>,
 }
 
@@ -65,16 +65,17 @@ impl Meter {
         self.left >= 0
     }
 
-    /// Credits `gas` units in advance, for an operation whose gas will be counted as work but overstates its execution
-    /// time.
+    /// Adds `gas` units to the remaining work (metered execution time). Gas spent is normally deducted as work, so this
+    /// cancels the deduction for an operation whose gas overstates its execution time. Does nothing once a limit is
+    /// exceeded.
     pub(crate) const fn discount(&mut self, gas: u64) {
         if self.left >= 0 {
             self.left = self.left.saturating_add_unsigned(gas);
         }
     }
 
-    /// Fails the transaction for exceeding a limit, and charges its whole work budget. Only the first exceeded limit is
-    /// reported.
+    /// Fails the transaction for exceeding a limit, and charges its whole budget of work (metered execution time). Only
+    /// the first exceeded limit is reported.
     pub(crate) fn exceed(&mut self, excess: Excess) {
         if self.left >= 0 {
             self.left = -1;
@@ -90,7 +91,7 @@ impl Meter {
         u64::try_from(self.left).unwrap_or_default()
     }
 
-    /// Returns the work used so far, which is at most the budget.
+    /// Returns the work (metered execution time) used so far, which is at most the budget.
     pub(crate) fn used(&self) -> u64 {
         self.budget.saturating_sub(self.left())
     }

@@ -14,11 +14,12 @@ sol! {
     #![sol(extra_derives(Debug))]
     /// The functions of the governance contract.
     interface Interface {
-        /// Votes to give a node a role: 0 free, 1 observer, 2 sealer. `force` skips the liveness checks.
+        /// Votes to give a node a role: 0 non-member, 1 observer, 2 sealer. `force` skips the liveness checks.
         ///
-        /// In every voting function, `number` is the sequence number of the change among those of its subject, and
-        /// `seen` is the newest block height that the voter knew. The vote is refused if, after that block, the account
-        /// has voted on the subject or withdrawn its vote, or the committee has changed.
+        /// In every voting function, `number` is the sequence number of the change among those of its subject (the
+        /// node, account or setting voted on), and `seen` is the newest block height that the voter knew. The vote is
+        /// refused if, after that block, the account has voted on the subject or withdrawn its vote, or the committee
+        /// has changed.
         function voteRole(string node, uint8 role, uint64 number, bool force, uint64 seen) returns (int256 code, string reason);
         /// Votes to set an account's voting weight in the committee. A weight of 0 removes its seat.
         function voteWeight(address account, uint32 weight, uint64 number, uint64 seen) returns (int256 code, string reason);
@@ -42,13 +43,15 @@ sol! {
         function withdrawThreshold(uint64 votedIn) returns (int256 code, string reason);
         /// Withdraws the caller's vote on a key of the system configuration, if it was cast in block `votedIn`.
         function withdrawSetting(string key, uint64 votedIn) returns (int256 code, string reason);
-        /// Withdraws the caller's vote on an account's operator status, if it was cast in block `votedIn`.
+        /// Withdraws the caller's vote on an account's operator status (the permission to deploy contracts), if it was
+        /// cast in block `votedIn`.
         function withdrawOperator(address account, uint64 votedIn) returns (int256 code, string reason);
         /// Withdraws the caller's vote on freezing or unfreezing an account, if it was cast in block `votedIn`.
         function withdrawAccount(address account, uint64 votedIn) returns (int256 code, string reason);
         /// Withdraws the caller's vote on a permission, if it was cast in block `votedIn`.
         function withdrawPermission(string permission, uint64 votedIn) returns (int256 code, string reason);
-        /// Retries an approved role change that was deferred because it stayed blocked for too long.
+        /// Retries an approved change of a node's role that was set aside after being blocked for too long, for example
+        /// by too few live sealers.
         function advance(bytes32 id) returns (int256 code, string reason);
         /// Submits a liveness attestation: a node's signed statement that it is running, has the given block, and
         /// supports the protocol versions up to `version`.
@@ -58,7 +61,7 @@ sol! {
         /// `askedIn` is 0 for a new lease. To renew a lease, its holder passes the height of the block in which it was
         /// requested. If another account holds the lease or is next, the caller joins the queue.
         function askLease(string node, string reason, uint64 untilMs, bool pause, uint64 askedIn) returns (int256 code, string reason);
-        /// Releases the caller's lease on a node, if it was requested in block `askedIn`.
+        /// Releases the caller's node-restart lease on a node, if it was requested in block `askedIn`.
         function returnLease(string node, uint64 askedIn) returns (int256 code, string reason);
         /// Restarts a group that has permanently lost its quorum, as the encoded [`althing_types::Recovery`] specifies.
         /// Only the first transaction of a block may call it, and the node that builds the block adds that transaction.
@@ -78,7 +81,8 @@ sol! {
         /// Returns up to [`LISTED_MAX`] accounts of an administrator's list for a permission, skipping the first
         /// `skip`.
         function listAccounts(string permission, address administrator, uint64 skip) view returns (address[]);
-        /// Returns whether an account has the permission, through a voted entry or an administrator's list.
+        /// Returns whether an account has the permission, either by a committee vote or through an administrator's list
+        /// of accounts.
         function isPermitted(string permission, address account) view returns (bool);
     }
 }
@@ -91,7 +95,7 @@ pub use Interface::*;
 /// The Solidity signatures of the governance contract's functions.
 pub const FUNCTIONS: &[&str] = InterfaceCalls::SIGNATURES;
 
-/// Encodes a vote. `seen` is the newest height that the voter had read.
+/// Encodes the governance contract call that casts a vote. `seen` is the newest height that the voter had read.
 pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
     let number = ballot.number;
     let call = match &ballot.request {
@@ -186,7 +190,8 @@ pub fn withdraw(subject: &Subject, voted_in: u64) -> Bytes {
     call.into()
 }
 
-/// Encodes the retry of a deferred change.
+/// Encodes the call that retries an approved change of a node's role, which was set aside after being blocked for too
+/// long.
 pub fn advance(id: ChangeId) -> Bytes {
     advanceCall { id }.abi_encode().into()
 }
@@ -203,7 +208,7 @@ pub fn ask_lease(request: &LeaseRequest) -> Bytes {
     call.abi_encode().into()
 }
 
-/// Encodes the return of the lease that was requested at height `asked_in`.
+/// Encodes the call that releases the node-restart lease that was requested at height `asked_in`.
 pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
     let call = returnLeaseCall {
         node: node.to_string(),
@@ -212,8 +217,8 @@ pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
     call.abi_encode().into()
 }
 
-/// Extracts the recovery document from the input of a `recover` call, or returns `None` if it is malformed. The
-/// function selector is not checked, because it differs between the editions.
+/// Extracts the quorum-recovery document from the input of a `recover` call, or returns `None` if it is malformed. The
+/// function selector is not checked, because it differs between the cryptographic editions (standard and SM).
 pub fn decode_recover(input: &[u8]) -> Option<Recovery> {
     let call = recoverCall::abi_decode_raw(input.get(4..)?).ok()?;
     Recovery::decode(&call.document).ok()

@@ -25,7 +25,7 @@ pub enum Subject {
     Threshold,
     /// A key of the system configuration.
     Config(String),
-    /// Whether an account is an operator, which may deploy contracts where deployment is restricted.
+    /// Whether an account has operator status, which lets it deploy contracts where deployment is restricted.
     Operator(Address),
     /// Whether an account is frozen.
     Account(Address),
@@ -40,7 +40,7 @@ impl Subject {
         matches!(self, Self::Seat(_) | Self::Threshold)
     }
 
-    /// Returns the subject's kind number and its identifying bytes, as they are hashed and stored.
+    /// Returns the vote subject's kind number and its identifying bytes, as they are hashed and stored.
     pub(crate) fn parts(&self) -> (u8, Vec<u8>) {
         match self {
             Self::Node(node) => (0, node.as_bytes().to_vec()),
@@ -76,7 +76,7 @@ pub enum Value {
     Number(u32),
     /// The value of a system configuration key; empty if no vote has set it.
     Text(String),
-    /// Whether an account is an operator, or is frozen.
+    /// Whether an account may deploy contracts where that is restricted (operator status), or whether it is frozen.
     Flag(bool),
     /// The list of those who are granted a permission.
     Grantees(Grantees),
@@ -108,7 +108,7 @@ impl Value {
     }
 }
 
-/// A requested change: a subject and a value of the matching kind.
+/// A requested change: a subject (the node, account or setting voted on) and a value of the matching kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChangeRequest {
     /// Give a node this role.
@@ -119,7 +119,7 @@ pub enum ChangeRequest {
     Threshold(u32),
     /// Set a key of the system configuration to this value.
     Config(String, String),
-    /// Grant (`true`) or revoke an account's operator status.
+    /// Grant (`true`) or revoke an account's operator status (the permission to deploy contracts).
     Operator(Address, bool),
     /// Freeze (`true`) or unfreeze an account.
     Frozen(Address, bool),
@@ -173,9 +173,10 @@ impl ChangeRequest {
 /// A proposed governance change, with the fields from which its id is computed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The subject and its requested value.
+    /// The subject (the node, account or setting voted on) and its requested value.
     pub request: ChangeRequest,
-    /// The sequence number of this change among the changes of its subject, starting at 1.
+    /// The sequence number of this change among the changes of its subject (the node, account or setting voted on),
+    /// starting at 1.
     pub number: u64,
     /// The subject's value at the time of the vote.
     pub from: Value,
@@ -199,8 +200,9 @@ struct ChangeIdPayload {
 }
 
 impl Change {
-    /// Computes the change's id in the group with this genesis hash and committee epoch. It is a Keccak-256 hash in
-    /// both editions, because it is only an identifier and proves nothing.
+    /// Computes the change's id in the group with this genesis hash and committee epoch (a counter that advances when
+    /// the committee changes or the group recovers from quorum loss). It is a Keccak-256 hash in both cryptographic
+    /// editions (standard and SM), because it is only an identifier and proves nothing.
     pub fn id(&self, genesis: B256, epoch: u64) -> ChangeId {
         let (subject_kind, subject) = self.request.subject().parts();
         let (from_kind, from) = self.from.parts();

@@ -36,8 +36,8 @@ pub enum DecodeError {
 #[rlp(trailing)]
 struct Document {
     genesis: B256,
-    /// The operator and frozen status of accounts. This list can be long, so it precedes the fields that change often,
-    /// which then do not shift it in storage.
+    /// The operator (contract deployer) and frozen status of accounts. This list can be long, so it precedes the fields
+    /// that change often, which then do not shift it in storage.
     accounts: Vec<AccountRow>,
     members: Vec<MemberRow>,
     seats: Vec<SeatRow>,
@@ -53,11 +53,12 @@ struct Document {
     /// The height of the last block that changed the sealers, or 0 if none has. Block 0 has no calls, so 0 is
     /// unambiguous.
     sealers_changed_at: u64,
-    /// The height of the last block that changed the committee or recovered the group, or 0 if none has.
+    /// The height of the last block that changed the committee or restarted the group after a loss of quorum, or 0 if
+    /// none has.
     epoch_since: u64,
     /// The faults that the group's consensus tolerates: absent for Byzantine faults, 1 for crashes.
     fault_model: Option<u8>,
-    /// The queue of accounts that wait for the disruption lease. Like `recoveries`, it is omitted while empty.
+    /// The queue of accounts that wait for the node-restart lease. Like `recoveries`, it is omitted while empty.
     line: Option<Vec<PlaceRow>>,
     recoveries: Option<Vec<RecoveredHeight>>,
 }
@@ -65,18 +66,19 @@ struct Document {
 #[derive(RlpEncodable, RlpDecodable)]
 struct PlaceRow {
     account: Address,
-    /// The block time since which the free lease has been reserved for this queued account, or 0 if it is not yet.
+    /// The block time since which the free node-restart lease has been reserved for this queued account, or 0 if it is
+    /// not yet.
     turn_since_ms: u64,
 }
 
-/// The result of votes on an account's operator or frozen status.
+/// The stored result of votes on whether an account may deploy contracts (operator status) or is frozen.
 #[derive(RlpEncodable, RlpDecodable)]
 struct AccountRow {
     kind: u8,
     account: Address,
     number: u64,
-    /// For an operator, the first block in which it has that status; for a frozen account, 1. It is 0 if the account
-    /// does not have the status.
+    /// For an operator account (a permitted contract deployer), the first block in which it has that status; for a
+    /// frozen account, 1. It is 0 if the account does not have the status.
     since: u64,
 }
 
@@ -141,11 +143,11 @@ struct ApprovedRow {
     first_number: u64,
     height: u64,
     unix_ms: u64,
-    /// The time since which the change's current step has been blocked. An optional value, encoded as a list of at most
-    /// one element.
+    /// The time since which the next step of an approved role change has been blocked. An optional value, encoded as a
+    /// list of at most one element.
     waiting_since_ms: Vec<u64>,
-    /// The reason why the change is deferred, as a kind number followed by its numeric fields; empty if it is not
-    /// deferred.
+    /// The reason why an approved role change is deferred until someone retries it, as a kind number followed by its
+    /// numeric fields; empty if it is not deferred.
     blocked: Vec<u64>,
     blocked_node: Vec<u8>,
 }
@@ -232,7 +234,8 @@ impl Governance {
     /// Decodes a stored governance state.
     ///
     /// # Errors
-    /// The bytes are not an output of [`Self::encode`].
+    ///
+    /// Fails if the bytes are not an output of [`Self::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let Some((&LAYOUT, mut rest)) = bytes.split_first() else {
             return Err(DecodeError::Layout {
@@ -371,8 +374,8 @@ fn setting(row: ConfigRow) -> Result<(String, Setting), DecodeError> {
     Ok((row.key, setting))
 }
 
-/// Converts a subject's change counter to its stored row. Returns `None` for operator and frozen status, whose counters
-/// are stored in `AccountRow`.
+/// Converts a vote subject's change counter to its stored row. Returns `None` for operator (contract deployer) and
+/// frozen status, whose counters are stored in `AccountRow`.
 fn counter_row((subject, number): (&Subject, &u64)) -> Option<CounterRow> {
     if matches!(subject, Subject::Operator(_) | Subject::Account(_)) {
         return None;

@@ -30,9 +30,9 @@ pub enum Event {
     },
     /// A change received enough votes and is approved.
     Passed { id: ChangeId },
-    /// A node's role changed, as a step of an approved change or through a recovery.
+    /// A node's role changed, as a step of an approved change or through a recovery from quorum loss.
     Stepped {
-        /// The id of the change, or the digest of the recovery, that changed the role.
+        /// The id of the change, or the digest of the quorum-recovery document, that changed the role.
         id: ChangeId,
         node: NodeId,
         /// The previous role.
@@ -44,33 +44,33 @@ pub enum Event {
     Done { id: ChangeId },
     /// An approved role change was deferred or dropped before it was complete.
     Lapsed { id: ChangeId, why: LapseReason },
-    /// A recovery replaced the sealers.
+    /// The sealers were replaced by a recovery: a restart of the group after it lost its quorum.
     Recovered {
-        /// The digest of the recovery.
+        /// The digest of the quorum-recovery document.
         id: althing_types::B256,
-        /// The height of the block from which the recovery restarts the chain.
+        /// The height of the block from which the quorum-recovery document restarts the chain.
         height: u64,
     },
     /// A lease was granted, so its holder may take the node down.
     LeaseGranted {
         node: NodeId,
-        /// When the lease expires, in milliseconds since 1970.
+        /// When the node-restart lease expires, in milliseconds since 1970.
         until_ms: u64,
     },
-    /// A lease on a node, or the request for one, was released, expired or cancelled.
+    /// A node-restart lease on a node, or the request for one, was released, expired or cancelled.
     LeaseEnded { node: NodeId },
 }
 
 /// The reason why an approved role change was deferred or dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LapseReason {
-    /// The change's next step was blocked for [`crate::WAIT_MS_MAX`]. The change stays approved, and `advance` retries
-    /// it.
+    /// The next step of the node's role change was blocked for [`crate::WAIT_MS_MAX`]. The change stays approved, and
+    /// `advance` retries it.
     Step(BlockedReason),
     /// The approval expired before the change could be applied.
     Expired,
     /// A newer change was approved for the same node.
     Superseded,
-    /// A recovery of the group discarded the change.
+    /// The change was discarded when the group was restarted after losing its quorum.
     Recovered,
 }

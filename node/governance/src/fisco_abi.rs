@@ -24,7 +24,8 @@ pub const CONSENSUS: Address = address!("000000000000000000000000000000000000100
 pub const PERMISSION: Address = address!("0000000000000000000000000000000000001005");
 /// The address of FISCO's contract that freezes contracts and appoints their managers.
 pub const LIFE_CYCLE: Address = address!("0000000000000000000000000000000000001007");
-/// The address of FISCO's contract that manages the committee, operator accounts and frozen accounts.
+/// The address of FISCO's contract that manages the committee, operator accounts (permitted contract deployers) and
+/// frozen accounts.
 pub const CHAIN_GOVERNANCE: Address = address!("0000000000000000000000000000000000001008");
 
 /// The name of the system table whose write permission lets an account deploy contracts and create tables.
@@ -32,7 +33,7 @@ pub const DEPLOY_TABLE: &str = "_sys_tables_";
 /// The name of the system table whose write permission lets an account write to the contract name service.
 pub const CNS_TABLE: &str = "_sys_cns_";
 
-/// The weight of a seat that `grantCommitteeMember` creates.
+/// The voting weight of a committee seat that `grantCommitteeMember` creates.
 pub const FIRST_WEIGHT: u32 = 1;
 
 // docs/tables.md describes the JSON, the result codes and the exceptions. Every `address` here is a temporary handle,
@@ -151,7 +152,8 @@ sol! {
         function queryVotesOfThreshold() view returns (string);
     }
 
-    /// Appoints operator accounts and freezes accounts. It shares the address 0x1008 with `Committee`.
+    /// Appoints operator accounts (permitted contract deployers) and freezes accounts. It shares the address 0x1008
+    /// with `Committee`.
     interface Accounts {
         function grantOperator(address user) returns (int256);
         function revokeOperator(address user) returns (int256);

@@ -15,20 +15,21 @@ use crate::{
 
 /// The maximum duration of a lease to take a node down, in milliseconds of block time.
 pub const LEASE_MS_MAX: u64 = 3_600_000;
-/// How long a free lease is reserved for the first account in the queue, in milliseconds of block time.
+/// How long a free node-restart lease is reserved for the first account in the queue, in milliseconds of block time.
 pub const TURN_MS: u64 = 60_000;
 
-/// A request for a lease to disrupt a node.
+/// A request for a lease: the time-limited permission to take one node of the group down.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaseRequest {
     pub node: NodeId,
     /// A human-readable reason for taking the node down.
     pub reason: String,
-    /// When the lease should expire, in milliseconds since 1970.
+    /// When the node-restart lease should expire, in milliseconds since 1970.
     pub until_ms: u64,
     /// Whether the group may stall while the node is down. A group that tolerates no fault requires this for a sealer.
     pub pause: bool,
-    /// The height at which the lease that this one replaces was requested; 0 if there must be none.
+    /// For a renewal, the height at which the existing lease to take the node down was requested. It is 0 for a new
+    /// request, which requires that no lease exists.
     pub asked_in: u64,
 }
 
@@ -113,7 +114,7 @@ impl Governance {
         }
     }
 
-    /// Returns whether another account holds the disruption lease or, if it is free, is first in the queue for it.
+    /// Returns whether another account holds the node-restart lease or, if it is free, is first in the queue for it.
     pub fn is_turn_of_another(&self, account: &Address) -> bool {
         let holder = self.lease.as_ref().map(|lease| lease.holder);
         holder
@@ -121,13 +122,13 @@ impl Governance {
             .is_some_and(|first| first != *account)
     }
 
-    /// Returns the accounts that wait for the disruption lease, in queue order.
+    /// Returns the accounts that wait for the node-restart lease, in queue order.
     pub fn line(&self) -> impl Iterator<Item = Address> {
         self.line.iter().map(|place| place.account)
     }
 
-    /// Appends an account to the queue for the lease, unless it is queued already. An account therefore waits for at
-    /// most one lease of each other account. Fails if the queue is full.
+    /// Appends an account to the queue for the node-restart lease, unless it is queued already. An account therefore
+    /// waits for at most one lease of each other account. Fails if the queue is full.
     fn join_line(&mut self, account: Address) -> Result<GovernanceOutcome, GovernanceRefusal> {
         if !self.line().any(|waiting| waiting == account) {
             if self.line.len() >= GovernanceLimits::SEATS {
@@ -145,8 +146,8 @@ impl Governance {
         Ok(GovernanceOutcome::Recorded)
     }
 
-    /// Checks that the current lease, if there is one, belongs to `holder`, is for the same node, and is the version
-    /// that the request names.
+    /// Checks that the current node-restart lease, if there is one, belongs to `holder`, is for the same node, and was
+    /// requested at the height `request.asked_in`.
     fn check_held(&self, holder: Address, request: &LeaseRequest) -> Result<(), GovernanceRefusal> {
         match &self.lease {
             Some(held) if held.node != request.node || held.holder != holder => Err(GovernanceRefusal::LeaseHeld {
@@ -157,7 +158,8 @@ impl Governance {
         }
     }
 
-    /// Releases the lease of `holder` on `node`, once the node is in sync again or the lease is no longer needed.
+    /// Releases the node-restart lease of `holder` on `node`, once the node is in sync again or the lease is no longer
+    /// needed.
     ///
     /// # Errors
     ///
@@ -181,8 +183,8 @@ impl Governance {
         Ok(GovernanceOutcome::Passed)
     }
 
-    /// Checks that the current lease was requested at height `seen`, where 0 means that there is no lease. This
-    /// compare-and-set keeps a late or repeated call from affecting a newer lease (ADR 0027).
+    /// Checks that the current node-restart lease was requested at height `seen`, where 0 means that there is no lease.
+    /// This compare-and-set keeps a late or repeated call from affecting a newer lease (ADR 0027).
     fn check_lease_version(&self, seen: u64) -> Result<(), GovernanceRefusal> {
         match self.lease.as_ref().map_or(0, |lease| lease.asked.height) {
             found if found == seen => Ok(()),
@@ -194,7 +196,9 @@ impl Governance {
         }
     }
 
-    /// Grants the requested lease once the sealers that remain are proven to reach quorum.
+    /// Grants the requested lease to take a node down, unless an approved role change needs that node. For a sealer,
+    /// liveness attestations must also show a quorum without it, or, if the group tolerates no fault and the request
+    /// sets `pause`, that all sealers are live.
     pub(crate) fn try_grant_lease(&mut self, now: BlockTime) {
         let Some(lease) = self.lease.as_ref().filter(|lease| !lease.granted) else {
             return;
@@ -218,8 +222,8 @@ impl Governance {
         }
     }
 
-    /// Removes the lease if it has expired, and drops queued accounts that did not claim it in time. A request that is
-    /// not granted expires after `WAIT_MS_MAX`, because it blocks all other requests while it waits.
+    /// Removes the node-restart lease if it has expired, and drops queued accounts that did not claim it in time. A
+    /// request that is not granted expires after `WAIT_MS_MAX`, because it blocks all other requests while it waits.
     pub(crate) fn expire_lease(&mut self, now: BlockTime) {
         let is_over = |lease: &Lease| {
             now.unix_ms >= lease.until_ms

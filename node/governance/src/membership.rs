@@ -24,13 +24,14 @@ pub struct PendingChange {
     pub to: Role,
     /// Whether the change stayed blocked for too long, and is skipped until someone calls `advance`.
     pub is_deferred: bool,
-    /// The reason why the next step is currently blocked, if any.
+    /// The reason why the next step of the role change is currently blocked, if any.
     pub blocked_by: Option<BlockedReason>,
 }
 
 impl Governance {
-    /// Returns whether this ballot passed under its number, expired before it was applied, and is still the latest
-    /// decision on its node. A manifest that still requests it is then not stale (ADR 0021).
+    /// Returns whether the role change in `ballot` was approved under the ballot's sequence number, expired before it
+    /// was applied, and is still the latest decision on its node. A Kubernetes manifest that still requests the change
+    /// is then not outdated, although that number has been used (ADR 0021).
     pub fn has_lapsed(&self, ballot: &Ballot) -> bool {
         let ChangeRequest::Role(node, to) = ballot.request else {
             return false;
@@ -55,10 +56,11 @@ impl Governance {
         pending.collect()
     }
 
-    /// Retries an approved change that was deferred.
+    /// Retries an approved change of a node's role that was set aside after being blocked for too long.
     ///
     /// # Errors
-    /// The account has no seat, or the change is not currently approved.
+    ///
+    /// Fails if the group has a committee and the account is not on it, or the change is not currently approved.
     pub fn advance(
         &mut self,
         now: BlockTime,
@@ -80,7 +82,8 @@ impl Governance {
         }
     }
 
-    /// Applies the steps of approved changes in order, until one is blocked. Deferred changes are skipped.
+    /// Applies approved changes of nodes' roles in order, one role transition at a time, until one is blocked. Changes
+    /// that were set aside after being blocked for too long are skipped.
     pub(crate) fn apply_approved(&mut self, now: BlockTime) {
         while let Some(index) = self.approved.iter().position(|found| found.blocked.is_none()) {
             let Some(found) = self.approved.get(index).cloned() else {
@@ -106,8 +109,8 @@ impl Governance {
         }
     }
 
-    /// Returns whether the blocked change at `index` may keep waiting before it is deferred. The first call for a step
-    /// starts its waiting time.
+    /// Returns whether the blocked role change at `index` may keep waiting, instead of being set aside so that later
+    /// ones can proceed. The first call for each role transition starts its waiting time.
     fn may_wait(&mut self, now: BlockTime, index: usize) -> bool {
         let Some(found) = self.approved.get_mut(index) else {
             return true;
@@ -116,8 +119,8 @@ impl Governance {
         now.unix_ms.saturating_sub(since) < WAIT_MS_MAX
     }
 
-    /// Returns whether the next step of any approved change, deferred or not, is possible while `node` is live and
-    /// impossible while it is down.
+    /// Returns whether taking `node` down would block an approved role change: its next step is possible while `node`
+    /// is live, and impossible otherwise. Changes that are set aside for a later retry count too.
     pub(crate) fn is_needed_by_a_change(&self, now: BlockTime, node: &NodeId) -> bool {
         // The node is assumed live without an attestation, because the holder of a lease on it could discard that by
         // releasing the lease.
@@ -129,8 +132,8 @@ impl Governance {
         self.approved.iter().any(needs)
     }
 
-    /// Returns whether the next step of `change` adds or removes a sealer. A step between free and observer does not,
-    /// and so leaves the quorum as it is.
+    /// Returns whether the next step of `change` adds or removes a sealer. A step between non-member and observer does
+    /// not, and so leaves the quorum as it is.
     fn step_changes_sealers(&self, change: &ApprovedChange) -> bool {
         let from = self.role(&change.node);
         from == Role::Sealer || from.towards(change.to) == Role::Sealer

@@ -30,8 +30,8 @@ pub struct Proof {
 }
 
 impl Governance {
-    /// Records a liveness attestation, and retries the role changes, protocol upgrade and lease that wait for one. Any
-    /// account may submit it.
+    /// Records a liveness attestation, and retries the role changes, protocol upgrade and node-restart lease that wait
+    /// for one. Any account may submit it.
     ///
     /// # Errors
     ///
@@ -71,8 +71,8 @@ impl Governance {
         Ok(GovernanceOutcome::Passed)
     }
 
-    /// Returns the nodes with a valid liveness attestation. A node under a granted lease is excluded regardless of its
-    /// attestations.
+    /// Returns the nodes with a valid liveness attestation. A node under a granted node-restart lease is excluded
+    /// regardless of its attestations.
     pub fn live(&self, now: BlockTime) -> BTreeSet<NodeId> {
         let live = self.proofs.keys().filter(|node| self.is_live(node, now));
         live.copied().collect()

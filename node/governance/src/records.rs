@@ -7,16 +7,16 @@ use crate::{BlockTime, ChangeId, ChangeRequest, Role, Value};
 /// The change that a committee account votes for, as submitted to the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ballot {
-    /// The subject and its requested value.
+    /// The subject (the node, account or setting voted on) and its requested value.
     pub request: ChangeRequest,
-    /// The sequence number of the change among those of its subject. FISCO's interfaces have no such argument, and
-    /// always vote for the next number.
+    /// The sequence number of the change among those of its subject (the node, account or setting voted on). FISCO's
+    /// interfaces have no such argument, and always vote for the next number.
     pub number: u64,
     /// Whether the change should be applied without liveness attestations, for emergencies.
     pub force: bool,
 }
 
-/// An account's open vote on a subject, as the chain stores it.
+/// An account's open vote on a subject (the node, account or setting voted on), as the chain stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Vote {
     /// The requested value.
@@ -59,7 +59,7 @@ pub(crate) struct ApprovedChange {
     pub(crate) first_number: u64,
     /// The block in which the change passed.
     pub(crate) at: BlockTime,
-    /// The time since which the change's current step has been blocked, in milliseconds since 1970.
+    /// The time since which the next step of the approved role change has been blocked, in milliseconds since 1970.
     pub(crate) waiting_since_ms: Option<u64>,
     /// The reason why the change is deferred until someone calls `advance`; `None` if it is not deferred.
     pub(crate) blocked: Option<BlockedReason>,
@@ -79,26 +79,27 @@ pub(crate) struct LapsedChange {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lease {
     pub node: NodeId,
-    /// The account that requested the lease and may return it.
+    /// The account that requested the node-restart lease and may return it.
     pub holder: Address,
     /// A human-readable reason for taking the node down.
     pub reason: String,
-    /// When the lease expires, in milliseconds since 1970.
+    /// When the node-restart lease expires, in milliseconds since 1970.
     pub until_ms: u64,
     /// Whether the group may stall while the node is down.
     pub pause: bool,
     /// Whether the node may be taken down. Until then, the lease is a request that waits for liveness attestations.
     pub granted: bool,
-    /// The block of the request. Its height identifies this version of the lease, since a committed block never changes.
+    /// The block of the request. Its height identifies this version of the node-restart lease, since a committed block
+    /// never changes.
     pub asked: BlockTime,
 }
 
-/// An entry in the queue of accounts that wait for the disruption lease.
+/// An entry in the queue of accounts that wait for the node-restart lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) account: Address,
-    /// The time since which the free lease has been reserved for this account, in milliseconds since 1970; `None` while
-    /// it still waits.
+    /// The time since which the free node-restart lease has been reserved for this account, in milliseconds since 1970;
+    /// `None` while it still waits.
     pub(crate) turn_since_ms: Option<u64>,
 }
 

@@ -11,8 +11,8 @@ use althing_types::{Address, B256, NodeId, Recovery};
 use crate::{BlockTime, Event, Governance, GovernanceOutcome, GovernanceRefusal, LapseReason, RecoveryRefusal, Role};
 
 impl Governance {
-    /// Validates a recovery against the newest block; `self` is the state after that block. `signers` are the accounts
-    /// that signed it, with or without a seat.
+    /// Validates a quorum-recovery document against the newest block; `self` is the state after that block. `signers`
+    /// are the accounts that signed it, with or without a seat.
     ///
     /// # Errors
     ///
@@ -59,7 +59,7 @@ impl Governance {
         }
     }
 
-    /// Returns the recoveries that the chain has recorded, oldest first.
+    /// Returns the recoveries from quorum loss that the chain has recorded, oldest first.
     pub fn recoveries(&self) -> &[RecoveredHeight] {
         &self.recoveries
     }
@@ -70,12 +70,12 @@ impl Governance {
         weights.map(|weight| u64::from(*weight)).sum()
     }
 
-    /// Applies a recovery that `check_recovery` has accepted: exactly its nodes are sealers from the next block on.
-    /// Other former sealers become observers, so that they can follow the chain if they return with their disks; only a
-    /// vote changes that role.
+    /// Applies a quorum-recovery document that `check_recovery` has accepted: exactly its nodes are sealers from the
+    /// next block on. Other former sealers become observers, so that they can follow the chain if they return with
+    /// their disks; only a vote changes that role.
     ///
-    /// Open votes, approved changes, the lease and liveness attestations are discarded, because they all refer to the
-    /// old sealer set.
+    /// Open votes, approved changes, the node-restart lease and liveness attestations are discarded, because they all
+    /// refer to the old sealer set.
     pub fn recover(
         &mut self,
         now: BlockTime,
@@ -109,7 +109,7 @@ impl Governance {
     }
 }
 
-/// Returns the role changes that a recovery makes, as `(node, from, to)`.
+/// Returns the role changes that a recovery from quorum loss makes, as `(node, from, to)`.
 fn role_changes(members: &BTreeMap<NodeId, Role>, recovery: &Recovery) -> Vec<(NodeId, Role, Role)> {
     let to = |node: &NodeId| {
         if recovery.sealers.contains(node) {

@@ -5,7 +5,7 @@ use althing_types::{Address, B256, NodeId};
 /// The reason why a governance call was refused. A refused call has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GovernanceRefusal {
-    /// The caller has no seat in a group that has a committee.
+    /// The group has a governance committee, and the caller is not on it.
     #[error("{0} has no seat in the committee of this group")]
     NoSeat(Address),
     /// The vote's sequence number is not that of its subject's next change.
@@ -13,10 +13,11 @@ pub enum GovernanceRefusal {
     Number {
         /// The sequence number in the ballot.
         found: u64,
-        /// The sequence number that the subject's next change must have.
+        /// The sequence number that the vote subject's next change must have.
         next: u64,
     },
-    /// The subject already has the requested value, or a change to it is already approved.
+    /// The subject (the node, account or setting voted on) already has the requested value, or a change to it is
+    /// already approved.
     #[error("the subject already has this value")]
     NoChange,
     /// The change would remove the group's last sealer.
@@ -45,17 +46,18 @@ pub enum GovernanceRefusal {
         /// A description of the valid values.
         accepted: &'static str,
     },
-    /// There is no such vote, change or lease.
+    /// There is no such vote, change or node-restart lease.
     #[error("there is no such {0}")]
     Unknown(&'static str),
-    /// The call names a vote or lease that was replaced since (ADR 0027).
+    /// The call refers to a vote, or a lease to take a node down, by the height at which it was recorded, but that
+    /// record has since been replaced or removed (ADR 0027).
     #[error("the {what} has changed since it was read: the call names block {seen}, the chain has block {found}")]
     VersionMismatch {
         /// The kind of record that changed.
         what: &'static str,
-        /// The height at which the caller assumed the vote or lease was recorded.
+        /// The height at which the caller assumed the vote or node-restart lease was recorded.
         seen: u64,
-        /// The height at which the current vote or lease was recorded; 0 if there is none.
+        /// The height at which the current vote or node-restart lease was recorded; 0 if there is none.
         found: u64,
     },
     /// The vote was signed before a later event that invalidates it, such as the account's withdrawal or a committee
@@ -101,38 +103,39 @@ pub enum GovernanceRefusal {
         /// The maximum age of the attested block, in blocks.
         accepted: u64,
     },
-    /// A liveness attestation or a lease request names a node that is not a member of the group.
+    /// A liveness attestation or a node-restart lease request names a node that is not a member of the group.
     #[error("node {} is neither sealer nor observer of this group", .0.short())]
     NotAMember(NodeId),
-    /// The group's only lease is already requested or granted, for another node or to another account.
+    /// The group's only node-restart lease is already requested or granted, for another node or to another account.
     #[error("node {} has the lease until {until_ms}", node.short())]
     LeaseHeld {
         node: NodeId,
-        /// When the existing lease expires, in milliseconds since 1970.
+        /// When the existing node-restart lease expires, in milliseconds since 1970.
         until_ms: u64,
     },
-    /// The lease cannot be extended while other accounts are queued for it.
+    /// The node-restart lease cannot be extended while other accounts are queued for it.
     #[error("another account waits for the lease, so it cannot be extended; return it and ask again")]
     LeaseAwaited,
-    /// The lease would block an approved change.
+    /// Taking this node down would block an approved role change, so the lease to do so is refused.
     #[error("an approved change of the sealers needs node {} and goes first; a seat resumes a deferred one with advance", .0.short())]
     NodeNeeded(NodeId),
-    /// The group would stall without this node, and the lease request does not accept that by setting `pause`.
+    /// The group would stall without this node, and the node-restart lease request does not accept that by setting
+    /// `pause`.
     #[error("the group tolerates no fault: without node {} it is stalled, which only an announced pause allows", .0.short())]
     PauseRequired(NodeId),
-    /// An account with a seat cannot be an operator.
+    /// A committee member cannot also be an operator account (a permitted contract deployer).
     #[error("{0} has a seat in the committee and cannot be an operator")]
     SeatCannotBeOperator(Address),
-    /// An operator cannot be given a seat.
+    /// An operator account (a permitted contract deployer) cannot join the governance committee.
     #[error("{0} is an operator; revoke that before giving it a seat")]
     OperatorCannotHaveSeat(Address),
-    /// An account with a seat cannot be frozen.
+    /// An account on the governance committee cannot be frozen.
     #[error("{0} has a seat in the committee and cannot be frozen; remove its seat first")]
     SeatCannotBeFrozen(Address),
-    /// A frozen account cannot be given a seat.
+    /// A frozen account cannot join the governance committee.
     #[error("{0} is frozen; unfreeze it before giving it a seat")]
     FrozenCannotHaveSeat(Address),
-    /// A recovery document was refused.
+    /// A quorum-recovery document was refused.
     #[error(transparent)]
     Recovery(#[from] RecoveryRefusal),
 }
@@ -169,52 +172,52 @@ impl GovernanceRefusal {
     }
 }
 
-/// The reason why a recovery document is refused.
+/// The reason why a quorum-recovery document is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryRefusal {
     /// `recover` was not called directly by the first transaction of a block.
     #[error("a recovery counts only as the first transaction of a block, called directly")]
     NotFirstCall,
-    /// The recovery document is not valid, for the given reason.
+    /// The quorum-recovery document is not valid, for the given reason.
     #[error("{0}")]
     Document(String),
-    /// The recovery is for a ledger with another genesis hash.
+    /// The quorum-recovery document is for a ledger with another genesis hash.
     #[error("it is for the ledger of genesis hash {found}; this one's is {accepted}")]
     Genesis {
-        /// The genesis hash that the recovery names.
+        /// The genesis hash that the quorum-recovery document names.
         found: B256,
         /// The genesis hash of this ledger.
         accepted: B256,
     },
-    /// The recovery restarts the chain from a block other than this ledger's newest.
+    /// The quorum-recovery document restarts the chain from a block other than this ledger's newest.
     #[error("it continues from block {found_height} {found}; here that is block {height} {hash}")]
     Block {
-        /// The height of the block that the recovery names.
+        /// The height of the block that the quorum-recovery document names.
         found_height: u64,
-        /// The hash of the block that the recovery names.
+        /// The hash of the block that the quorum-recovery document names.
         found: B256,
         /// The height of this ledger's newest block.
         height: u64,
         hash: B256,
     },
-    /// The document's list of earlier recoveries differs from those that the chain has recorded.
+    /// The document's list of earlier recoveries from quorum loss differs from those that the chain has recorded.
     #[error("its section [earlier] differs from the recoveries on this chain; create it again with althing recover")]
     Earlier,
-    /// The group has no committee to sign a recovery.
+    /// The group has no committee to sign a quorum-recovery document.
     #[error("this group was made without a committee, so no account can sign a recovery; rebuild it from its data")]
     NoCommittee,
-    /// The recovery appoints a sealer that is not a member of the group.
+    /// The quorum-recovery document appoints a sealer that is not a member of the group.
     #[error("it names node {}, which is neither sealer nor observer of this group", .0.short())]
     NotAMember(NodeId),
-    /// The signature at this position in the recovery document is invalid.
+    /// The signature at this position in the quorum-recovery document is invalid.
     #[error("signature {0} of the recovery is invalid")]
     Signature(usize),
-    /// The accounts that signed the recovery have too little weight in the committee.
+    /// The accounts that signed the quorum-recovery document have too little weight in the committee.
     #[error("seats of weight {found} signed it, {needed} are needed")]
     Weight {
         /// The total committee weight of the accounts that signed.
         found: u64,
-        /// The committee weight that a recovery requires.
+        /// The committee weight that a quorum-recovery document requires.
         needed: u64,
     },
 }

@@ -23,7 +23,8 @@ impl Role {
         }
     }
 
-    /// Returns the next role on the way to `to`. A node always passes through observer between free and sealer.
+    /// Returns the next role on the way to `to`. A node always passes through observer between non-member (`Free`) and
+    /// sealer.
     pub const fn towards(self, to: Self) -> Self {
         match (self, to) {
             (Self::Free, Self::Free) => Self::Free,

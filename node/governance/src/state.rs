@@ -24,17 +24,18 @@ impl GovernanceLimits {
     pub const VOTES_OF_AN_ACCOUNT: usize = 16;
     /// The maximum number of role changes that are approved but not yet applied.
     pub const APPROVED: usize = 64;
-    /// Maximum number of operator accounts.
+    /// Maximum number of operator accounts (permitted contract deployers).
     pub const OPERATORS: usize = 256;
-    /// The maximum number of change counters for the operator status and frozen status of accounts. These counters are
-    /// never deleted.
+    /// The maximum number of change counters (the sequence numbers that prevent replayed votes) for accounts'
+    /// permission to deploy and their frozen status. These counters are never deleted.
     pub const ACCOUNTS: usize = 4_096;
     /// The maximum number of different grantee lists that open votes may propose for one permission.
     pub const PROPOSALS: usize = 3;
-    /// The maximum length of the reason in a lease request, in bytes.
+    /// The maximum length of the reason in a node-restart lease request, in bytes.
     pub const REASON_BYTES: usize = 128;
     /// The maximum size of the encoded governance state, in bytes. It fits everything else at its limit; only the
-    /// change counters can grow further, by one for every node and seat that was ever changed.
+    /// sequence numbers that prevent replayed votes can take more room, with one for every node and committee seat that
+    /// was ever changed.
     pub const BYTES: usize = 1 << 20;
 }
 
@@ -47,13 +48,15 @@ pub struct Governance {
     pub(crate) seats: BTreeMap<Address, u32>,
     pub(crate) threshold: u32,
     pub(crate) epoch: u64,
-    /// The last block that changed the committee, or recovered the group.
+    /// The last block that changed the committee, or restarted the group after a loss of quorum.
     pub(crate) epoch_since: Option<u64>,
     pub(crate) config: BTreeMap<String, Setting>,
-    /// For each subject that a vote has ever changed, the sequence number of its last change.
+    /// For each subject (the node, account or setting voted on) that a vote has ever changed, the sequence number of
+    /// its last change.
     pub(crate) counters: BTreeMap<Subject, u64>,
     pub(crate) votes: BTreeMap<Subject, BTreeMap<Address, Vote>>,
-    /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject.
+    /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject (the
+    /// node, account or setting voted on).
     pub(crate) ended: BTreeMap<(Subject, Address), u64>,
     /// The role changes that are approved but not yet fully applied, in the order in which they passed.
     pub(crate) approved: VecDeque<ApprovedChange>,
@@ -61,11 +64,12 @@ pub struct Governance {
     pub(crate) lapsed: BTreeMap<NodeId, LapsedChange>,
     pub(crate) proofs: BTreeMap<NodeId, Proven>,
     pub(crate) lease: Option<Lease>,
-    /// The queue of accounts that wait for the disruption lease.
+    /// The queue of accounts that wait for the node-restart lease.
     pub(crate) line: VecDeque<Place>,
-    /// Every recovery of the chain, oldest first.
+    /// Every restart of the group after a loss of quorum, oldest first.
     pub(crate) recoveries: Vec<RecoveredHeight>,
-    /// The operator accounts, each with the height of the first block in which it has that status.
+    /// The operator accounts (permitted contract deployers), each with the height of the first block in which it has
+    /// that status.
     pub(crate) operators: BTreeMap<Address, u64>,
     pub(crate) frozen: BTreeSet<Address>,
     pub(crate) permissions: Permissions,
@@ -162,12 +166,14 @@ impl Governance {
         &self.seats
     }
 
-    /// Returns whether an account may vote and request leases: it has a committee seat, or the group has no committee.
+    /// Returns whether an account may vote and request node-restart leases: it has a committee seat, or the group has
+    /// no committee.
     pub fn may_decide(&self, account: &Address) -> bool {
         self.seats.is_empty() || self.seats.contains_key(account)
     }
 
-    /// Returns the operator accounts, each with the height of the first block in which it has that status.
+    /// Returns the operator accounts (permitted contract deployers), each with the height of the first block in which
+    /// it has that status.
     pub const fn operators(&self) -> &BTreeMap<Address, u64> {
         &self.operators
     }
@@ -182,7 +188,7 @@ impl Governance {
         self.threshold
     }
 
-    /// Returns the committee's epoch: the number of committee changes and recoveries so far.
+    /// Returns the committee's epoch: the number of committee changes and recoveries from quorum loss so far.
     pub const fn epoch(&self) -> u64 {
         self.epoch
     }
@@ -197,7 +203,7 @@ impl Governance {
         self.counters.get(subject).copied().unwrap_or(0).saturating_add(1)
     }
 
-    /// Returns the open votes, by subject and voting account.
+    /// Returns the open votes, by subject (the node, account or setting voted on) and voting account.
     pub const fn votes(&self) -> &BTreeMap<Subject, BTreeMap<Address, Vote>> {
         &self.votes
     }
@@ -216,7 +222,8 @@ impl Governance {
         self.votes.get(subject)?.get(account)
     }
 
-    /// Returns whether `account` has an open vote with the same subject, value and `force` flag as `ballot`.
+    /// Returns whether `account` has an open vote with the same subject (the node, account or setting voted on), value
+    /// and `force` flag as `ballot`.
     pub fn has_voted(&self, account: &Address, ballot: &Ballot) -> bool {
         let vote = self.vote_of(&ballot.request.subject(), account);
         vote.is_some_and(|vote| vote.to == ballot.request.to() && vote.force == ballot.force)
@@ -231,13 +238,13 @@ impl Governance {
         }
     }
 
-    /// Returns the group's disruption lease, if one is requested or granted.
+    /// Returns the group's node-restart lease, if one is requested or granted.
     pub const fn lease(&self) -> Option<&Lease> {
         self.lease.as_ref()
     }
 
-    /// Returns whether members should send liveness attestations, because a role change, a lease or a protocol upgrade
-    /// is pending.
+    /// Returns whether members should send liveness attestations, because a role change, a node-restart lease or a
+    /// protocol upgrade is pending.
     pub fn needs_proofs(&self) -> bool {
         // A queue for the lease counts too: the blocks with the attestations advance the time that expires an unused
         // reservation.
@@ -272,7 +279,8 @@ impl Governance {
         std::mem::take(&mut self.events)
     }
 
-    /// Checks that the account has a seat. Without a committee every account is admitted, as in FISCO.
+    /// Checks that the account is on the governance committee. Without a committee every account is admitted, as in
+    /// FISCO.
     pub(crate) fn check_seat(&self, account: &Address) -> Result<(), GovernanceRefusal> {
         if self.may_decide(account) {
             Ok(())

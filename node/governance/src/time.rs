@@ -2,7 +2,8 @@
 
 /// The age at which a vote, or an approval that is not carried out, expires, in milliseconds of block time: seven days.
 pub const VOTE_MS: u64 = 7 * 24 * 3_600 * 1_000;
-/// How long a blocked role change or a requested lease waits for liveness attestations, in milliseconds of block time.
+/// How long a blocked role change or a requested node-restart lease waits for liveness attestations, in milliseconds of
+/// block time.
 pub const WAIT_MS_MAX: u64 = 600_000;
 
 /// The height and time of the block in which a governance call executes.

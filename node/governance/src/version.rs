@@ -51,8 +51,9 @@ impl Governance {
         self.is_proven(node, now) && proven.is_some_and(|it| it.version == version && it.unix_ms >= since_ms)
     }
 
-    /// Returns the protocol version that has enough votes, if any, and the time of the deciding vote. Later votes must
-    /// not move that time, or one account could keep invalidating the sealers' attestations.
+    /// Returns the protocol version that has enough votes, if any, and the time of the deciding vote. Sealers must
+    /// attest their support for the version from that time on. Later votes therefore must not move it, or one account
+    /// could keep invalidating those attestations.
     pub(crate) fn agreed_version(&self) -> Option<(u32, u64)> {
         let mut votes: Vec<_> = self.votes.get(&subject())?.iter().collect();
         votes.sort_by_key(|(_, vote)| vote.at.height);

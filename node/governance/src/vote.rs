@@ -21,11 +21,14 @@ const THRESHOLDS: std::ops::RangeInclusive<u32> = 50..=99;
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=1_000_000;
 
 impl Governance {
-    /// Casts a vote; only a seat's newest vote on a subject counts. `seen` is the newest height that the voter had read, so that a vote
-    /// signed before the account's later action cannot be replayed (ADR 0030).
+    /// Casts a vote; only an account's newest vote on a subject (the node, account or setting voted on) counts. `seen`
+    /// is the newest height that the voter had read, so that a vote signed before the account's later action cannot be
+    /// replayed (ADR 0030).
     ///
     /// # Errors
-    /// The account has no seat, the number is not the next one, the vote is stale, or the change is invalid or has no effect.
+    ///
+    /// Fails if the account lacks a required committee seat, the ballot's sequence number is not the next one, the vote
+    /// is stale, or the change is invalid or has no effect.
     pub fn vote(
         &mut self,
         now: BlockTime,
@@ -72,10 +75,11 @@ impl Governance {
         Ok(GovernanceOutcome::Passed)
     }
 
-    /// Withdraws the vote on a subject that a seat cast at the given height, never a later one.
+    /// Withdraws the governance vote that `account` cast on `subject` at height `voted_in`, never a later one.
     ///
     /// # Errors
-    /// The account has no vote on the subject, or cast it at another height.
+    ///
+    /// Fails if the account has no vote on the subject, or cast it at another height.
     pub fn withdraw(
         &mut self,
         now: BlockTime,
@@ -107,7 +111,9 @@ impl Governance {
         Ok(GovernanceOutcome::Recorded)
     }
 
-    /// Refuses a vote that was signed before the account's last action on the subject, or before the current epoch.
+    /// Refuses a governance vote that may be a replay. `seen`, the newest height that the voter knew, must not precede
+    /// the account's last action on `subject`, nor the last committee change or recovery from quorum loss. It must also
+    /// be neither in the future nor more than `BLOCK_LIMIT_BLOCKS` old.
     fn check_not_stale(
         &self,
         now: BlockTime,
@@ -147,14 +153,15 @@ impl Governance {
         Ok(())
     }
 
-    /// Drops the records of ended votes once a replay would be refused for its age alone.
+    /// Drops the records of withdrawn and expired votes that are more than `BLOCK_LIMIT_BLOCKS` old. They are kept to
+    /// detect replays, and a vote of that age is refused anyway.
     pub(crate) fn prune_ended(&mut self, now: BlockTime) {
         self.ended
             .retain(|_, height| now.height.saturating_sub(*height) <= BLOCK_LIMIT_BLOCKS);
     }
 
-    /// Starts a new committee epoch, after a committee change or a recovery. This discards all open votes, and
-    /// invalidates votes that were signed earlier but arrive later.
+    /// Starts a new committee epoch, after a committee change or a recovery from quorum loss. This discards all open
+    /// votes, and invalidates votes that were signed earlier but arrive later.
     pub(crate) fn begin_epoch(&mut self, now: BlockTime) {
         self.epoch += 1;
         self.epoch_since = Some(now.height);
@@ -340,8 +347,8 @@ impl Governance {
         Ok(())
     }
 
-    /// Refuses a vote on an account's operator or frozen status if it needs a new change counter and their limit is
-    /// reached. Counters are never deleted, because an old vote could then be replayed.
+    /// Refuses a vote on an account's permission to deploy or its frozen status if that needs a new sequence counter,
+    /// and the limit on counters is reached. Counters are never deleted, because an old vote could then be replayed.
     fn check_counter_limit(&self, subject: &Subject) -> Result<(), GovernanceRefusal> {
         let is_account = |subject: &Subject| matches!(subject, Subject::Operator(_) | Subject::Account(_));
         if !is_account(subject) || self.counters.contains_key(subject) {

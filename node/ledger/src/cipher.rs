@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use althing_crypto::{Aead, Suite};
 
-/// An encryption key for AES-GCM or SM4-GCM, depending on the edition, that generates its own nonces. Clones share the
-/// nonce counter.
+/// An encryption key for AES-GCM or SM4-GCM, depending on the consortium's cryptography (standard or SM), that
+/// generates its own nonces. Clones share the nonce counter.
 #[derive(Clone)]
 pub struct Cipher(Arc<Keyed>);
 

@@ -50,8 +50,8 @@ pub enum OpenError {
         /// The value in this node's configuration.
         expected: String,
     },
-    /// The folder is only the local copy of an external database that is no longer configured. The vote log is in that
-    /// database, so the group cannot run without it.
+    /// The folder is only the local copy of an external database that is no longer configured. The consensus vote log
+    /// is in that database, so the group cannot run without it.
     #[error(
         "the ledger in {folder} is only a copy of an external database, and [storage] connection is not set; set it again, and with type=rocksdb \
          remove it only when the database's state is movedOut. If the database is lost for good, move the folder away: the node fetches \
@@ -122,7 +122,7 @@ pub enum LedgerError {
     /// The requested block is above the head, so it does not exist yet.
     #[error("block {found} does not exist yet, the head is block {head}")]
     Future {
-        /// The height asked for.
+        /// The requested block height, which is above the head.
         found: u64,
         /// The height of the head.
         head: u64,
@@ -132,7 +132,7 @@ pub enum LedgerError {
     #[error("block {height} is pruned: this node has {part} from block {oldest} on")]
     Pruned {
         part: althing_types::Part,
-        /// The height asked for.
+        /// The requested block height, whose data has been pruned.
         height: u64,
         oldest: u64,
     },

@@ -13,7 +13,7 @@ use crate::{OpenError, keys};
 /// The oldest supported format version. Every new ledger starts with it, so adding a migration does not change this
 /// constant; [`readable`] gives the newest version.
 ///
-/// The format version also covers the vote log, backups and the rows of an external database.
+/// The format version also covers the consensus vote log, backups and the rows of an external database.
 pub const OLDEST_FORMAT: u32 = 6;
 
 /// The migrations of this release: the first leads to `OLDEST_FORMAT + 1`, and so on.
@@ -21,16 +21,17 @@ pub const MIGRATIONS: &[Migration] = &[];
 
 static OF_PROGRAM: OnceLock<&[Migration]> = OnceLock::new();
 
-/// One step of a migration, which adds a bounded number of writes to the batch. It receives the cursor that the
-/// previous step returned (empty at first), and returns the next cursor, or `None` when the migration is complete.
+/// One step of an on-disk format migration, which adds a bounded number of writes to the batch. It receives the cursor
+/// that the previous step returned (empty at first), and returns the next cursor, or `None` when the migration is
+/// complete.
 pub type Step = fn(&dyn Storage, &[u8], &mut Batch) -> Result<Option<Vec<u8>>, StorageError>;
 
 /// A conversion of a ledger from one format version to the next. A partly migrated ledger can be opened and copied, so
 /// readers must accept both formats.
 #[derive(Clone, Copy, Debug)]
 pub struct Migration {
-    /// The protocol version that must be in force before the migration runs. Until the group votes for that version,
-    /// the node can still be downgraded.
+    /// The protocol version that must be active in the group before the migration runs. Until the group votes for that
+    /// version, the node can still be downgraded.
     pub since: u32,
     pub step: Step,
 }

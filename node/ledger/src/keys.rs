@@ -23,7 +23,8 @@ pub(crate) const TOPIC_SALT: &[u8] = b"topic-salt";
 pub(crate) const HEAD: &[u8] = b"head";
 /// The key of the most recently computed hash of the whole state, which is stored with its block height.
 pub(crate) const STATE_HASH: &[u8] = b"state-hash";
-/// The key of the heights below which data is missing. A ledger with its complete history has no such record.
+/// The key of the record of the oldest heights for which the ledger has headers, bodies, receipts and states. A ledger
+/// with its complete history has no such record.
 pub(crate) const OLDEST: &[u8] = b"oldest";
 /// The key prefix of sealer sets.
 pub(crate) const SEALERS: &[u8] = b"sealers/";
@@ -34,8 +35,8 @@ pub(crate) const LOGS: &[u8] = b"logs/";
 /// The key prefix of the index that lists each account's transactions. Its heights are bitwise inverted, so the newest
 /// block sorts first.
 pub(crate) const ACCOUNT_INDEX: &[u8] = b"logs/\x04";
-/// The key of the range of blocks that the account index covers. It is the only key under `LOGS` that belongs to no
-/// block.
+/// The key of the range of blocks that the index of transactions by account covers. It is the only key under `LOGS`
+/// that belongs to no block.
 pub(crate) const INDEXED_BLOCKS: &[u8] = b"logs/\x05";
 /// The key prefix of records that describe one particular disk or external database, and are therefore never copied
 /// between them.

@@ -16,7 +16,7 @@ pub(crate) fn decode<T: Decodable>(what: impl Fn() -> String, bytes: &[u8]) -> R
     alloy_rlp::decode_exact(bytes).map_err(|e| LedgerError::corrupt(what(), e))
 }
 
-/// Identifies the owner of the ledger in a folder.
+/// The record of the node, chain, group and genesis to which a ledger belongs.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(crate) struct Identity {
     pub(crate) node_id: Bytes,
@@ -34,7 +34,7 @@ pub(crate) struct HeadRecord {
     pub(crate) failed_total: u64,
 }
 
-/// A block header as stored, with its hash, its section and the number of transactions.
+/// A block header as stored, with its hash, its consensus metadata (`Section`) and the number of transactions.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct StoredHeader {
     /// The block hash.
@@ -57,7 +57,8 @@ impl StoredHeader {
         }
     }
 
-    /// Verifies that the header matches the stored block hash, and the section matches the header's `extraData`.
+    /// Verifies that the header matches the stored block hash, and the consensus metadata (`Section`) matches the
+    /// header's `extraData`.
     pub(crate) fn verify(self, hash: HashFn) -> Result<Self, LedgerError> {
         let found = althing_types::block::header_hash(&self.header, hash);
         let what = || format!("header of block {}", self.header.number);

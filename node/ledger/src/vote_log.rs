@@ -30,7 +30,7 @@ const MAGIC: &[u8; 8] = b"althvot\x01";
 const SEALED_MAGIC: &[u8; 8] = b"althenc\x01";
 /// The size of a record's header in bytes.
 const HEADER_BYTES: usize = 20;
-/// The last byte of every record.
+/// The last byte of every vote log record. Its absence distinguishes a torn write from corruption.
 const TERMINATOR: u8 = 0xFF;
 /// The maximum size of a record's payload in bytes, which is enough for the largest block with its certificate.
 pub const RECORD_BYTES_MAX: usize = 64 << 20;
@@ -203,7 +203,7 @@ impl VoteLog {
         self.compact_bytes = bytes;
     }
 
-    /// Appends a record of a height. It is durable after the next [`VoteLog::sync`].
+    /// Appends a consensus record for the block at `height`. It is durable after the next [`VoteLog::sync`].
     pub fn append(&mut self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
         self.check_usable()?;
         if payload.len() > RECORD_BYTES_MAX {

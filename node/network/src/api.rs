@@ -48,12 +48,12 @@ pub struct ServedGroup {
     pub genesis_hash: B256,
 }
 
-/// A frame that arrived for a registered module of a group.
+/// A message received from a peer for one module (a component such as consensus or block sync) of a group.
 #[derive(Debug)]
 pub struct Inbound {
     /// The authenticated sender.
     pub peer: NodeId,
-    /// The connection, consensus or bulk, on which the frame arrived.
+    /// The connection on which the frame arrived. Each peer has two: one for consensus messages and one for bulk data.
     pub lane: Lane,
     /// The frame's sequence number on its connection. A gap means that the sender dropped frames because its queue was
     /// full.
@@ -71,9 +71,11 @@ pub enum SendOutcome {
     QueuedDroppingOldest,
     /// The frame was dropped because the send queue has no room for it.
     Full,
-    /// The frame was dropped because there is no connection to the peer on the requested lane.
+    /// The frame was dropped because there is no connection to the peer for the requested kind of traffic (consensus or
+    /// bulk data).
     NotConnected,
-    /// The frame was dropped because its payload exceeds the size limit of its module.
+    /// The frame was dropped because its payload exceeds the size limit of the component (module) that it is addressed
+    /// to.
     TooLong,
     /// The application (AMOP) message was dropped because the node is over its `outgoing_bandwidth_limit`.
     OverBandwidth,
@@ -101,7 +103,7 @@ pub struct PeerInfo {
     pub issuer: Option<[u8; 32]>,
     /// The remote address of the oldest open connection to the peer. The port is ephemeral if the peer dialled.
     pub address: SocketAddr,
-    /// The lanes (consensus, bulk or both) on which the peer is connected.
+    /// The connections that are open to the peer: the one for consensus messages, the one for bulk data, or both.
     pub lanes: Vec<Lane>,
     /// The groups that the peer has announced that it runs.
     pub groups: Vec<ServedGroup>,

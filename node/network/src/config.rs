@@ -51,8 +51,8 @@ pub struct Limits {
     /// The maximum number of inbound handshakes in progress from one IP address, so that a single host cannot use them
     /// all.
     pub handshakes_per_address: usize,
-    /// The maximum payload of a frame in bytes, for modules that have no entry in `module_payload_bytes`. The default
-    /// has room for a block of 4 MiB with its proof.
+    /// The maximum payload of a frame in bytes, for receiving components (modules) that have no entry in
+    /// `module_payload_bytes`. The default has room for a block of 4 MiB with its proof.
     pub payload_bytes: usize,
     /// Overrides of the maximum payload size in bytes, keyed by the number of the receiving module.
     pub module_payload_bytes: BTreeMap<u16, usize>,
@@ -60,16 +60,16 @@ pub struct Limits {
     pub queue_frames: usize,
     /// The maximum number of bytes in the send queue of one connection.
     pub queue_bytes: usize,
-    /// The maximum number of received bytes in one inbox. Above it, the oldest frames of the peer with the most bytes
-    /// are dropped.
+    /// The maximum number of received bytes in the inbox of one component, such as a group's block sync. Above it, the
+    /// oldest frames of the peer with the most bytes are dropped.
     pub inbound_bytes: usize,
-    /// The byte rate limit per peer and lane; reads are throttled above it.
+    /// The maximum number of bytes per second to read from each connection to a peer. Reading pauses above it.
     pub bytes_per_second: u64,
-    /// The frame rate limit per peer and lane; reads are throttled above it. It is far above the rate of votes, so only a flood is
-    /// throttled on the consensus lane.
+    /// The maximum number of frames per second to read from each connection to a peer. It is far above the normal rate
+    /// of votes, so consensus messages are throttled only in a flood.
     pub frames_per_second: u64,
-    /// The limit on the total outgoing bandwidth in bytes per second, or `None` for no limit. Above it, application
-    /// messages fail with [`SendOutcome::OverBandwidth`](crate::SendOutcome::OverBandwidth).
+    /// The limit on the total outgoing bandwidth in bytes per second, or `None` for no limit. Above it, messages
+    /// between client applications (AMOP) fail with [`SendOutcome::OverBandwidth`](crate::SendOutcome::OverBandwidth).
     pub outgoing_bytes_per_second: Option<u64>,
 }
 

@@ -124,8 +124,8 @@ impl NetworkContext {
         }
     }
 
-    /// Sends this node's current certificates to one peer. Both connections are used, because each keeps its own copy
-    /// of the certificates.
+    /// Sends this node's current certificates to one peer. They go over both of its connections (consensus and bulk
+    /// data), because each keeps its own copy of the certificates.
     pub(crate) fn send_certificates_to_peer(&self, node_id: &NodeId, credentials: &Credentials) {
         for connection in Lane::ALL
             .into_iter()

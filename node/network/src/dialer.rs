@@ -146,8 +146,8 @@ async fn keep_connected(context: &Arc<NetworkContext>, peer: &PeerAddress) {
     }
 }
 
-/// Returns the next lane to dial, or `None` if both are connected. If the peer's nodeID is not known yet, this is the
-/// consensus lane.
+/// Returns which of a peer's two connections (consensus or bulk data) to dial next, or `None` if both are open. If the
+/// peer's nodeID is not known yet, the consensus connection comes first.
 fn missing_lane(context: &NetworkContext, known: Option<NodeId>) -> Option<Lane> {
     let Some(node_id) = known else {
         return Some(Lane::Consensus);

@@ -32,7 +32,8 @@ const COPY_BELOW_BYTES: usize = 4 << 10;
 
 /// The message types of frames that belong to no group, which are sent in the header's module field.
 pub(crate) mod control {
-    /// The first frame in each direction: the sender's identity, lane and groups.
+    /// The first frame in each direction: the sender's identity, its groups, and whether the connection is for
+    /// consensus or bulk data.
     pub(crate) const HELLO: u16 = 1;
     /// A frame that is sent in place of the answering hello to refuse a connection. It carries the reason.
     pub(crate) const REFUSE: u16 = 2;
@@ -45,14 +46,14 @@ pub(crate) mod control {
     /// A frame with the sender's current certificates and the hash of its trusted roots.
     pub(crate) const CERTIFICATE_UPDATE: u16 = 6;
     /// A message between client applications (FISCO's AMOP), which belongs to no group. The network carries it on the
-    /// bulk lane without interpreting it.
+    /// bulk-data connection without interpreting it.
     pub(crate) const AMOP: u16 = 7;
-    /// A message for exchanging the agencies' bundles (their signed public data). The network carries it on the bulk
-    /// lane without interpreting it.
+    /// A message for exchanging the agencies' bundles (their signed public data). The network carries it on the
+    /// bulk-data connection without interpreting it.
     pub(crate) const BUNDLES: u16 = 8;
 }
 
-/// One message on a peer connection, addressed to a module of a group.
+/// One message on a peer connection, addressed to one component (module) of a group, such as its consensus.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(crate) group: u32,

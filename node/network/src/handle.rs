@@ -189,8 +189,8 @@ impl NetworkHandle {
             .open(CONTROL_GROUP, control::AMOP, Arc::new(listener))
     }
 
-    /// Queues a message between applications (AMOP) for one peer. It is sent on the bulk lane when no frame of a group
-    /// is waiting there.
+    /// Queues a message between applications (AMOP) for one peer. It is sent on the bulk-data connection when no ledger
+    /// traffic is waiting there.
     pub fn send_amop(&self, peer: &NodeId, payload: Bytes) -> SendOutcome {
         if payload.len() > self.context.config.limits.payload_bytes_of(control::AMOP) {
             return SendOutcome::TooLong;
@@ -234,14 +234,14 @@ impl NetworkHandle {
         crate::agency::verify_agency(pem, &credentials.trust, &credentials.lists.blacklist, unix_ms() / 1_000)
     }
 
-    /// Returns the verified identity of a peer, or `None` if it is not connected on the bulk lane.
+    /// Returns the verified identity of a peer, or `None` if it is not connected on the bulk-data connection.
     pub fn identity_of(&self, peer: &NodeId) -> Option<PeerIdentity> {
         let connection = self.context.table.connection(peer, Lane::Bulk)?;
         Some(connection.peer().identity.clone())
     }
 
-    /// Sets the members and sealers of a group, which have priority when the peer limit is reached: sealers evict
-    /// observers, and both evict other peers. Pass no members when this node leaves the group.
+    /// Sets the members and sealers of a group, which have priority when the peer limit is reached: a sealer can take
+    /// an observer's place, and either can take a non-member's. Pass no members when this node leaves the group.
     pub fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
         self.context.table.set_members(group, members, sealers);
     }

@@ -27,9 +27,10 @@ use crate::tls::{self, Credentials, HandshakeFailure, VerifiedPeer, Verifier};
 /// The result of a successful dial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DialOutcome {
-    /// A new connection to this peer was established on the requested lane.
+    /// A new connection to this peer was established for the requested kind of traffic (consensus or bulk data).
     Connected(NodeId),
-    /// This peer answered, but a connection to it on the requested lane already existed.
+    /// This peer answered, but a connection to it for the requested kind of traffic (consensus or bulk data) already
+    /// existed.
     AlreadyConnected(NodeId),
 }
 
@@ -78,9 +79,9 @@ impl HandshakeAttempt {
         Ok(())
     }
 
-    /// Adds the connection to the peer table. An existing connection with the same nodeID and lane may be pinged first,
-    /// and is replaced if it does not answer. If it answers, the result is `false` when it leads to the same remote
-    /// process, and an error otherwise.
+    /// Adds the connection to the peer table. An existing connection with the same nodeID and lane (consensus or bulk
+    /// data) may be pinged first, and is replaced if it does not answer. If it answers, the result is `false` when it
+    /// leads to the same remote process, and an error otherwise.
     async fn admit(&self, connection: &Arc<Connection>, hello: &Hello) -> Result<bool, Refusal> {
         let node_id = connection.node_id;
         let protocol = hello.negotiate(&self.context.config.protocols)?;
@@ -205,8 +206,8 @@ async fn admit_inbound<S: Stream + 'static>(
     Ok(())
 }
 
-/// Connects to `address` and performs the handshake for one lane. If `expected` is given, the peer must have that
-/// nodeID.
+/// Connects to `address` and performs the handshake for one of the peer's two connections (consensus or bulk data). If
+/// `expected` is given, the peer must have that nodeID.
 pub(crate) async fn dial(
     context: &Arc<NetworkContext>,
     address: SocketAddr,

@@ -17,11 +17,12 @@ use crate::api::Inbound;
 
 /// The memory overhead of a queued frame.
 const FRAME_BYTES: usize = 128;
-/// The maximum processing time that is charged to one sender beyond the other senders' level. The cap avoids penalising
-/// a sender when the machine pauses while its frame is handled.
+/// The maximum by which the processing time charged to one sender may run ahead of the fair queue's virtual clock.
+/// Without this cap, a sender would wait for a long time if the machine happened to pause while its frame was handled.
 const AHEAD_MAX: Duration = Duration::from_millis(100);
 
-/// The queue of received frames for one module of a group. Dropping it unregisters the module.
+/// The queue of received frames for one module (a component such as block sync) of a group. Dropping it unregisters the
+/// module.
 #[derive(Debug)]
 pub struct Inbox(pub(crate) Arc<Mutex<FairQueue<NodeId, Inbound>>>);
 
@@ -60,7 +61,8 @@ pub(crate) struct FairQueue<K, T> {
 struct SenderQueue<T> {
     items: VecDeque<(T, usize)>,
     bytes: usize,
-    /// Processing time charged to this sender, starting from the other senders' level when it joined.
+    /// The processing time charged to this sender; the sender with the least is served next. A new sender starts at the
+    /// queue's `virtual_time` rather than at zero.
     spent: Duration,
 }
 

@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 #[derive(Debug, Default)]
 struct PendingHandshakes(Mutex<Vec<(IpAddr, Arc<CancellationToken>)>>);
 
-/// A permit for one inbound handshake. Dropping it makes room for another.
+/// One of the limited number of places for concurrent inbound handshakes. Dropping it frees the place.
 struct Slot {
     pending: Arc<PendingHandshakes>,
     /// Cancelled when this handshake is evicted to make room for one from another IP address.

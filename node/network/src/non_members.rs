@@ -9,27 +9,29 @@ use tokio::sync::Semaphore;
 
 use crate::budget::Budget;
 
-/// The number of buffered bytes from which a non-member's incomplete frame counts as large, and needs a permit to be
-/// read further.
+/// The number of buffered bytes from which an incomplete frame counts as large, if its sender is in none of this node's
+/// groups. Only `LONG_FRAMES` such frames per agency are read at once.
 pub(crate) const LONG_BYTES: usize = 128 << 10;
-/// The maximum number of large frames that the non-member nodes of one agency may be sending at once.
+/// The maximum number of large frames that are read at once from those nodes of one agency that are in none of this
+/// node's groups.
 const LONG_FRAMES: usize = 2;
 
 /// The SHA-256 hash of an agency's public key, or `None` for nodes that a root has certified directly. Names cannot
 /// identify an agency, because it chooses them itself.
 type AgencyKey = Option<[u8; 32]>;
 
-/// The limits on incoming traffic that all non-member nodes of one agency share.
+/// The limits on incoming traffic that are shared by those nodes of one agency that are in none of this node's groups.
 #[derive(Debug)]
 pub(crate) struct AgencyQuota {
-    /// Permits for receiving large frames, each of which is buffered in memory until it is complete.
+    /// A semaphore that limits how many large frames are received at once, because each is buffered in memory until it
+    /// is complete.
     pub(crate) long_frames: Semaphore,
-    /// The shared rate limiter. It stays locked while a connection is throttled, so that all the agency's non-member
-    /// connections pause together.
+    /// The rate limiter shared by an agency's nodes that are in none of this node's groups. It stays locked while one
+    /// of their connections is throttled, so that they all pause together.
     pub(crate) budget: tokio::sync::Mutex<Budget>,
 }
 
-/// The traffic quotas of non-member peers, keyed by agency.
+/// The traffic quotas of peers that are in none of this node's groups, keyed by agency.
 ///
 /// Entries are never removed, because reconnecting would otherwise reset the quota. The map stays small, because only
 /// the holder of the root key can add agencies.

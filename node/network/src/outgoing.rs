@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use althing_types::bucket::Bucket;
 
-/// The overdraft of a bandwidth limit, as the time needed to repay it, beyond which further group traffic is not
-/// counted. Without this cap, a busy hour of consensus would block sync for hours afterwards.
+/// The cap on how far the groups' traffic is counted as exceeding a bandwidth limit, as the time needed to send the
+/// excess. Block sync waits for that time, so without the cap a busy hour of consensus traffic would suspend it for
+/// hours.
 const DEBT_MAX: Duration = Duration::from_secs(1);
 /// How much longer application (AMOP) messages wait than block sync after the bandwidth limit was exceeded. This keeps
 /// them from using the gap between two sync responses.

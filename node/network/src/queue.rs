@@ -15,11 +15,12 @@ use crate::frame::{Frame, control};
 /// The maximum number of queued control frames, such as pings and announcements. Normally only a few are waiting.
 const MAX_CONTROL: usize = 64;
 
-/// The maximum number of application (AMOP) and bundle messages queued for one connection.
+/// The maximum number of lowest-priority messages (between applications, or with agencies' signed public data) queued
+/// for one connection.
 const MAX_AMOP_FRAMES: usize = 4_096;
 
-/// The maximum total size of the application (AMOP) and bundle messages queued for one connection. It leaves room for
-/// the largest message behind smaller ones.
+/// The maximum total size of the lowest-priority messages (between applications, or with agencies' signed public data)
+/// queued for one connection. It leaves room for the largest message behind smaller ones.
 const MAX_AMOP_BYTES: usize = 8 << 20;
 
 /// Maximum bytes per wake-up of the writer: enough to fill a socket buffer, small enough to stay fair.
@@ -44,8 +45,8 @@ struct QueueState {
     frames: VecDeque<Frame>,
     bytes: usize,
     sequence: u32,
-    /// The queued application (AMOP) and bundle messages. They are not counted in `bytes`, because sync, gossip and
-    /// consensus hold back when that value is high.
+    /// The queued lowest-priority messages: those between applications (AMOP), and those with agencies' signed public
+    /// data. They are not counted in `bytes`, because sync, gossip and consensus hold back when that value is high.
     amop: VecDeque<Frame>,
     amop_bytes: usize,
 }
@@ -68,8 +69,8 @@ impl OutQueue {
         }
     }
 
-    /// Queues a frame of a group. If the queue is full, the consensus lane drops its oldest frames and the bulk lane
-    /// drops this one. Dropped frames use up sequence numbers, so that the peer can detect the loss.
+    /// Queues a frame of a group. If the queue is full, a consensus connection drops its oldest frames and a bulk-data
+    /// connection drops this one. Dropped frames use up sequence numbers, so that the peer can detect the loss.
     pub(crate) fn push(&self, group: u32, module: u16, payload: Bytes) -> PushOutcome {
         let mut state = self.state.lock();
         state.sequence = state.sequence.wrapping_add(1);
@@ -132,7 +133,8 @@ impl OutQueue {
         self.push_last(Frame::control(control::AMOP, payload))
     }
 
-    /// Adds a frame to the lowest-priority queue, which application (AMOP) and bundle messages share.
+    /// Adds a frame to the lowest-priority queue, which holds messages between applications (AMOP) and those with
+    /// agencies' signed public data.
     pub(crate) fn push_last(&self, frame: Frame) -> SendOutcome {
         let mut state = self.state.lock();
         if state.amop.len() >= MAX_AMOP_FRAMES || state.amop_bytes + frame.wire_bytes() > MAX_AMOP_BYTES {

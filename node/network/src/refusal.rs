@@ -29,17 +29,18 @@ pub enum RefusalReason {
     IdentityMismatch,
     /// The two nodes have no version of TLS or of the peer protocol in common.
     ProtocolVersion,
-    /// Another process with the same nodeID already has a responsive connection on this lane.
+    /// Another process with the same nodeID already has a responsive connection of the same kind (consensus or bulk
+    /// data).
     Duplicate,
     /// The peer's data violates the protocol.
     Malformed,
     /// The limit on connected peers or on concurrent handshakes is reached.
     Limit,
-    /// The two nodes have no TLS cipher suite, key exchange group or signature scheme in common, as when one uses the
-    /// standard edition and the other SM.
+    /// The two nodes have no TLS cipher suite, key exchange group or signature scheme in common, as when one uses
+    /// standard cryptography and the other the Chinese SM algorithms.
     OtherEdition,
-    /// The peer's certificate chain is valid, but its own key is on the curve of the other edition (P-256 instead of
-    /// SM2, or the reverse).
+    /// The peer's certificate chain is valid, but its own key is on the curve of the other cryptographic edition (P-256
+    /// instead of SM2, or the reverse).
     OtherCurve,
     /// The peer's public key or TLS key share is not a valid point on the curve.
     KeyOffCurve,
@@ -49,8 +50,8 @@ pub enum RefusalReason {
     /// The peer signed the handshake with the SM2 signer identifier for certificates, instead of the one that RFC 8998
     /// requires for TLS.
     WrongIdentifier,
-    /// A certificate in the peer's chain is signed with an algorithm that this node's edition (standard or SM) does not
-    /// support.
+    /// A certificate in the peer's chain is signed with an algorithm that this node's cryptographic edition (standard
+    /// or SM) does not support.
     UnsupportedAlgorithm,
     /// The peer presented no certificate.
     NoCertificate,

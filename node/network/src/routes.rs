@@ -47,7 +47,7 @@ struct Route {
     listener: Arc<dyn Listener>,
 }
 
-/// Maps each group and module to its inbox. Connections read the map without locking.
+/// Maps each group and receiving component (module) to its inbox. Connections read the map without locking.
 pub(crate) struct Routes {
     table: ArcSwap<HashMap<(u32, u16), Route>>,
     writing: Mutex<()>,

@@ -89,7 +89,7 @@ impl FromStr for PeerAddress {
 pub struct Settings {
     /// This node's certificate, followed by its intermediate certificates and optionally the root.
     pub certificate: PemText,
-    /// This node's private key in PKCS#8 or SEC 1 format. It must be on the edition's curve, P-256 or SM2.
+    /// This node's private key in PKCS#8 or SEC 1 format. It must be on the consortium's curve, P-256 or SM2.
     pub key: PemText,
     /// This node's expected nodeID, from the file `node.nodeid`. If it is given, the certificate must match it.
     pub node_id: Option<NodeId>,

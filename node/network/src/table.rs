@@ -99,10 +99,10 @@ impl Peer {
 /// The result of adding a connection to the table.
 #[derive(Debug)]
 pub(crate) enum Admission {
-    /// The connection was added, and is now the one in use for its peer and lane.
+    /// The connection was added, and is now the one in use for its peer and kind of traffic (consensus or bulk data).
     Admitted,
-    /// The given connection already exists for this peer and lane. The caller must ping it, and refuse the new one only
-    /// if it answers.
+    /// The given connection already exists for this peer and kind of traffic (consensus or bulk data). The caller must
+    /// ping it, and refuse the new one only if it answers.
     Occupied(Arc<Connection>),
     /// The peer limit is reached, and no connected peer can be evicted.
     TooManyPeers,
@@ -147,7 +147,7 @@ fn eviction_candidate<'a>(
         .max_by_key(|peer| peer.since_unix_ms)
 }
 
-/// A peer that arrives when the table is full.
+/// A peer that connects when the peer limit is reached, and for which another may be evicted.
 struct IncomingPeer {
     agency: Option<[u8; 32]>,
     rank: Rank,
@@ -207,8 +207,8 @@ impl PeerTable {
         }
     }
 
-    /// Adds a connection, unless its peer already has one on that lane which it may not replace. If the table is full,
-    /// a less important peer is evicted where possible.
+    /// Adds a connection, unless its peer already has one of that kind (consensus or bulk data) which it may not
+    /// replace. If the table is full, a less important peer is evicted where possible.
     pub(crate) fn admit(&self, connection: &Arc<Connection>, hello: &Hello, protocol: u16, unix_ms: u64) -> Admission {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
@@ -340,7 +340,7 @@ impl PeerTable {
             .cloned()
     }
 
-    /// Returns the connections to all peers, on both lanes.
+    /// Returns the connections to all peers, both for consensus and for bulk data.
     pub(crate) fn connections(&self) -> Vec<Arc<Connection>> {
         self.peers
             .read()
@@ -366,7 +366,8 @@ impl PeerTable {
             .collect()
     }
 
-    /// Returns the peers that are connected on both lanes and announce this group, sorted by nodeID.
+    /// Returns the peers that have both connections (consensus and bulk data) open and announce this group, sorted by
+    /// nodeID.
     pub(crate) fn members(&self, served: &ServedGroup) -> Vec<NodeId> {
         let peers = self.peers.read();
         let members = peers.iter().filter(|(_, peer)| peer.is_up() && peer.serves(served));

@@ -30,8 +30,8 @@ use crate::settings::{Settings, SettingsError};
 use crate::trust::{TrustSet, certificates};
 use crate::verify::{verify_as_of, verify_peer};
 
-/// This node's certificate and key, with the trusted roots and lists against which peers are verified, as loaded from
-/// the latest settings.
+/// This node's certificate and key, with the trusted roots, blacklist and whitelist against which peers are verified,
+/// as loaded from the latest settings.
 #[derive(Debug)]
 pub(crate) struct Credentials {
     pub(crate) identity: PeerIdentity,

@@ -10,7 +10,7 @@ use crate::edition::TlsEdition;
 use crate::settings::{PemText, SettingsError};
 use crate::verify::{common_name, parse};
 
-/// The reason why a certificate cannot be a chain certificate.
+/// The reason why a certificate cannot be one of the consortium's trusted root certificates.
 #[derive(Debug, thiserror::Error)]
 enum RootError {
     #[error("basicConstraints without CA:TRUE")]
@@ -71,8 +71,8 @@ impl TrustSet {
     ///
     /// # Errors
     ///
-    /// Fails if there is no certificate, or if one is malformed, is not a CA certificate or has a key of the other
-    /// edition.
+    /// Fails if there is no certificate, or if one is malformed, is not a CA certificate or has a key of the wrong
+    /// cryptographic edition (standard or SM).
     pub fn from_pem(files: &[PemText], edition: &TlsEdition) -> Result<Self, SettingsError> {
         let mut ders: Vec<CertificateDer<'static>> = Vec::new();
         let mut roots = Vec::new();

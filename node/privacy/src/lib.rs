@@ -47,8 +47,8 @@ const fn check_message(message: &[u8]) -> Result<(), Malformed> {
     Ok(())
 }
 
-/// Decodes exactly `N` bytes from lower-case hex. Upper case is rejected because contracts compare keys and tags as
-/// text, so each value must have one spelling.
+/// Decodes exactly `N` bytes from lower-case hex. Upper case is rejected because contracts compare public keys and ring
+/// signatures' key images as text, so each value must have one spelling.
 fn from_hex<const N: usize>(text: &[u8]) -> Option<[u8; N]> {
     let mut bytes = [0; N];
     hex::decode_to_slice(text, &mut bytes).ok()?;

@@ -17,8 +17,8 @@ use crate::context::Context;
 use crate::halt_reason::HaltReason;
 use crate::recovery::{RecoveryFile, recorded_recoveries};
 
-/// Builds the node's roots of trust for verifying blocks from the genesis, the checkpoint and the installed recovery
-/// file.
+/// Builds the node's roots of trust for verifying blocks from the genesis, the checkpoint and the installed
+/// quorum-recovery file.
 pub(crate) fn trust(
     genesis: &Genesis,
     suite: &Arc<dyn Suite>,
@@ -36,8 +36,8 @@ pub(crate) fn trust(
     )
 }
 
-/// Returns whether a ledger ends below the checkpoint, with a block that the checkpoint's sealers have not certified. Former sealers could
-/// have made such a ledger.
+/// Returns whether a non-empty ledger ends below the trusted checkpoint block, and its last block has a different
+/// sealer set from the checkpoint's. Former sealers could have forged such a ledger.
 pub fn is_unconfirmed(ledger: &Ledger, trust: &Trust) -> bool {
     let height = ledger.head().height;
     trust.anchor().is_some_and(|anchor| {
@@ -46,20 +46,20 @@ pub fn is_unconfirmed(ledger: &Ledger, trust: &Trust) -> bool {
 }
 
 /// Returns the height that this node had reached according to its checkpoint file, or 0 if an installed or recorded
-/// recovery has abandoned that block.
+/// quorum-recovery document has abandoned that block.
 pub(crate) fn seen_height(file: &CheckpointFile, trust: &Trust, ledger: &Ledger) -> Result<u64, HaltReason> {
     Ok(file.seen_height_after(&[trust.recoveries(), &recorded_recoveries(ledger)?].concat()))
 }
 
-/// A group's trusted checkpoint and installed recovery file, with the data for verifying blocks that are derived from
-/// them.
+/// A group's trusted checkpoint and installed quorum-recovery file, with the data for verifying blocks that are derived
+/// from them.
 #[derive(Clone, Debug)]
 pub(crate) struct Trusted {
     pub(crate) checkpoint: Option<Checkpoint>,
     pub(crate) installed: RecoveryFile,
     pub(crate) trust: Trust,
-    /// The verified hashes of the blocks that lead up to the checkpoint. The join task fetches them while the ledger
-    /// ends below the checkpoint.
+    /// The verified hashes of the blocks that lead up to the trusted checkpoint. The snapshot download (join) task
+    /// fetches them while the ledger ends below the checkpoint.
     pub(crate) ancestors: Ancestors,
 }
 
@@ -120,12 +120,13 @@ impl Context {
         self.trusted.lock().trust.clone()
     }
 
-    /// Returns the height of the checkpoint while the ledger ends below it.
+    /// Returns the height of the trusted checkpoint block, or `None` if there is none or the ledger has reached it.
     pub(crate) fn awaited_checkpoint(&self) -> Option<u64> {
         Some(self.trusted.lock().trust.height()).filter(|height| *height > self.ledger.head().height)
     }
 
-    /// Returns whether the ledger [is unconfirmed](is_unconfirmed), and no peer's headers have confirmed it since.
+    /// Returns whether former sealers could have forged the ledger: it ends below the trusted checkpoint with a
+    /// different sealer set, and no headers from peers have linked it to the checkpoint yet.
     pub(crate) fn is_unconfirmed(&self) -> bool {
         let head = self.ledger.head();
         let trusted = self.trusted.lock();
@@ -133,7 +134,7 @@ impl Context {
     }
 
     /// Detects lost blocks: returns the height that this node had reached before it started, if the ledger now ends
-    /// below it and no recovery has abandoned that block.
+    /// below it and no quorum-recovery document has abandoned that block.
     pub(crate) fn lost_height(&self) -> Option<u64> {
         let head = self.ledger.head().height;
         let file = self
@@ -145,7 +146,7 @@ impl Context {
             .filter(|seen| *seen > head)
     }
 
-    /// Applies the current contents of the checkpoint file and the recovery file.
+    /// Applies the current contents of the checkpoint file and the quorum-recovery file.
     pub(crate) fn set_trusted(
         &self,
         checkpoint: Option<Checkpoint>,
@@ -157,9 +158,11 @@ impl Context {
         trusted.check_ledger(&self.ledger)
     }
 
-    /// Returns the newest block that can serve as a checkpoint.
+    /// Returns the newest block that can serve as a trusted checkpoint, or `None` if the group has halted, has forked
+    /// or is still below its current checkpoint.
     ///
-    /// A node neither votes nor imports below its checkpoint until a peer has that block. So a quorum must have it, and not only this node.
+    /// A quorum must hold the block, because a node that is below its checkpoint can neither vote nor import blocks
+    /// until it finds a peer that has it.
     pub(crate) fn latest_checkpoint(&self) -> Option<Checkpoint> {
         if self.halt.reason().is_some() || self.forks.height().is_some() || self.awaited_checkpoint().is_some() {
             return None;

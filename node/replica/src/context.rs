@@ -38,7 +38,8 @@ use crate::txpool::TxPool;
 pub(crate) struct Context {
     pub(crate) own: NodeId,
     pub(crate) account: OwnAccount,
-    /// The vote log's incarnation: a random value by which a recovery document can refer to this log.
+    /// A random value that identifies the vote log's current state. A quorum-recovery document can list it to let this
+    /// node vote again after it may have lost votes.
     pub(crate) incarnation: Incarnation,
     pub(crate) protocol: &'static dyn Protocol,
     pub(crate) suite: Arc<dyn Suite>,

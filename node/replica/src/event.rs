@@ -11,7 +11,7 @@ use crate::recovery::{AdoptedRecovery, RecoveryFile};
 pub(crate) enum DriverEvent {
     /// A peer of this group connected or disconnected.
     Peer { id: NodeId, up: bool },
-    /// The pool changed.
+    /// The contents of the transaction pool have changed.
     Pool,
     /// The executor has finished a request to build a block. `built` is `None` if no block resulted.
     Built { slot: Slot, built: Option<BuiltBlock> },
@@ -23,22 +23,26 @@ pub(crate) enum DriverEvent {
         certificate: CommitCertificate,
         sealers: SealerSet,
         next_sealers: SealerSet,
-        /// The most recent recovery at or below the last imported block, if any.
+        /// The most recent quorum-recovery document at or below the last imported block, if any.
         recovery: Option<RecoveredHeight>,
         /// The greatest height among the imported blocks whose certificate contains this node's signature, if any.
         signed: Option<u64>,
     },
     /// A block is durable in the ledger.
     Written { height: u64, transactions: usize },
-    /// The sync task has determined the height through which this node must abstain, because it may have lost votes.
+    /// The sync task has determined the height through which this node must not vote, because it may have lost the
+    /// record of earlier votes.
     AbstainThrough(AbstentionEnd),
-    /// The sync task has found that block production may begin, so pending work can now be reported to the consensus.
+    /// The sync task has found that enough sealers are able to vote for block production to begin, so pending work can
+    /// now be reported to the consensus.
     MayBegin,
-    /// The recovery file has changed.
+    /// The quorum-recovery file has changed.
     Install(RecoveryFile),
-    /// The executor now requires this recovery at the next height.
+    /// The executor confirms that it now accepts a block at the next height only if it records this quorum-recovery
+    /// document.
     Recovering(AdoptedRecovery),
-    /// A peer has sent a next block whose recovery is not installed here.
+    /// A peer has sent a next block that records a quorum-recovery document which this node's administrator has not
+    /// installed.
     RecoveryOffered { peer: NodeId, offered: RecoveredHeight },
     /// The group has halted.
     Halted,

@@ -83,7 +83,7 @@ impl GroupSender {
             .reserve_connections(&BTreeSet::new(), &SealerSet::new(Vec::new()));
     }
 
-    /// Broadcasts this node's sync status. It uses the high-priority consensus lane, because a status that waited
+    /// Broadcasts this node's sync status. It uses the high-priority consensus connection, because a status that waited
     /// behind blocks would make this node appear to be down and its clock to be slow.
     pub(crate) fn status_to_all(&self, message: Bytes) {
         let is_recipient = |peer: &NodeId| self.members.receives_status(peer);
@@ -91,8 +91,8 @@ impl GroupSender {
             .broadcast(Lane::Consensus, Module::Sync, message, &is_recipient);
     }
 
-    /// Sends this node's sync status to one peer. It uses the same lane as [`Self::status_to_all`], so that an older
-    /// status never overtakes a newer one.
+    /// Sends this node's sync status to one peer. It uses the same connection as [`Self::status_to_all`], so that an
+    /// older status never overtakes a newer one.
     pub(crate) fn status_to(&self, peer: &NodeId, message: Bytes) {
         self.to(peer, Lane::Consensus, Module::Sync, message);
     }

@@ -15,7 +15,8 @@ use parking_lot::Mutex;
 
 use crate::env::Host;
 
-/// The file that holds the incarnation. Stored formats call an incarnation a ticket, and `node/tests/recorded` fixes them.
+/// The name of the file that holds the vote log's random identifier (its incarnation). Stored formats call that value a
+/// ticket, and the fixtures in `node/tests/recorded` keep them from changing.
 const FILE: &str = "votes.ticket";
 
 /// The incarnation of a vote log: a random value, stored beside the log, that changes whenever the node resumes voting.
@@ -27,8 +28,8 @@ pub(crate) struct Incarnation {
 }
 
 impl Incarnation {
-    /// Loads the vote log's incarnation from the group's data folder, or draws a new one if the log is empty or the
-    /// file is unusable. Call this before the first record is written to an empty log.
+    /// Loads the vote log's random identifier (incarnation) from the group's data folder, or draws a new one if the log
+    /// is empty or the file is unusable. Call this before the first record is written to an empty log.
     pub(crate) fn open(
         files: Arc<dyn FileSystem>,
         host: &dyn Host,
@@ -46,8 +47,8 @@ impl Incarnation {
         *self.number.lock()
     }
 
-    /// Draws and stores a new random incarnation for the vote log. Call this before the first vote after a start or an
-    /// abstention.
+    /// Generates and stores a new random identifier (incarnation) for the vote log. Call this before the first vote
+    /// after a start, or after a period in which the node withheld its votes.
     pub(crate) fn renew(&self, host: &dyn Host) -> io::Result<()> {
         let number = draw(&*self.files, host, &self.file)?;
         *self.number.lock() = number;

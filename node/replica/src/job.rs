@@ -24,10 +24,10 @@ pub(crate) enum Job {
     Execute { parent: B256, candidate: Candidate },
     /// Drops the cached execution result of the proposed block with this hash.
     Discard(B256),
-    /// The recovery file has changed.
+    /// The quorum-recovery file has changed.
     Install(RecoveryFile),
-    /// Makes the executor build and accept, at the recovery's height, only blocks that record this recovery. It answers
-    /// with [`crate::event::DriverEvent::Recovering`].
+    /// Makes the executor build and accept, at the height where this quorum-recovery document restarts the group, only
+    /// blocks that record it. It answers with [`crate::event::DriverEvent::Recovering`].
     Recover(AdoptedRecovery),
     /// Writes a block that the consensus has decided to the ledger.
     Commit {

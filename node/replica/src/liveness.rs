@@ -32,13 +32,15 @@ const PAUSE_MS_MIN: u64 = 1_000;
 pub(crate) struct Liveness {
     context: Arc<Context>,
     key: Arc<dyn NodeKey>,
-    /// The cached result of `pending_change`, with the ledger height at which it was computed.
+    /// Whether the chain requires proof that this node is running, cached with the ledger height at which
+    /// `pending_change` computed it.
     checked_at: Option<(u64, PendingChange)>,
     sent_ms: Option<u64>,
     pause: Pause,
 }
 
-/// Whether a pending change on the chain requires liveness attestations from this node.
+/// Whether a pending governance change requires this node to attest, in signed transactions, that it is running and in
+/// sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PendingChange {
     Nothing,
@@ -85,8 +87,9 @@ impl Liveness {
         self.send(submission);
     }
 
-    /// Submits a *barrier*, an empty transaction with a fresh random number, and returns its hash. A node that has lost
-    /// its vote log abstains through the block that includes the barrier.
+    /// Submits a *barrier*, an empty transaction with a fresh random number, and returns its hash. The block that
+    /// includes it must be newer than the loss of a vote log, so a node that has lost its log uses it to determine when
+    /// it may vote again.
     ///
     /// # Errors
     ///
@@ -191,8 +194,9 @@ impl Liveness {
     }
 }
 
-/// The interval between liveness attestations. It starts short while the chain lacks a valid attestation, at first or
-/// after a restart lease, and backs off so that a rejected attestation is not resent every second.
+/// The interval between this node's on-chain attestations that it is running. It starts short while the chain lacks a
+/// valid one, initially or after a planned restart, and backs off so that a rejected attestation is not resent every
+/// second.
 struct Pause {
     /// The current retry interval, in milliseconds, while the chain has no valid liveness attestation from this node.
     unproven_ms: u64,
@@ -227,8 +231,9 @@ impl Pause {
 /// Decides whether the node should submit a liveness attestation, an empty transaction or nothing. `is_waited_for` is
 /// true if the chain requires an attestation.
 ///
-/// Until the end of its abstention is determined, a node sends only the barrier transactions that sync asks for. It
-/// sends no attestation if its clock is so far behind that it would reject the others' blocks as being from the future.
+/// A node that may not vote, because it may have lost votes, sends at most empty transactions, which advance the chain
+/// to the height where it may vote again. The result is `None` while that height is unknown. A node also sends no
+/// attestation if its clock is so far behind that it would reject the others' blocks as being from the future.
 fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
     let accepts_timestamps = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
     match consensus

@@ -35,7 +35,8 @@ pub(crate) struct Pruning {
     retention: Retention,
     has_store: bool,
     is_archive: bool,
-    /// The reason why blocks older than the retention have not been pruned yet, if any. The prune task updates it.
+    /// The reason why blocks older than the retention period have not been pruned yet, if any. The prune task updates
+    /// it.
     waits: Latest<Option<String>>,
 }
 
@@ -141,7 +142,7 @@ fn has_all_before(status: &Status, first: u64) -> bool {
     has(status, Part::Receipt, 1) && status.height >= first.saturating_sub(1)
 }
 
-/// The task that deletes the blocks and states that are older than the retention.
+/// The task that deletes the blocks and states that are older than the configured retention period.
 pub(crate) struct PruneTask {
     context: Arc<Context>,
     /// The monotonic time at which the pause after the last pruning pass ends. It is `None` at start-up and after an
@@ -225,7 +226,7 @@ impl PruneTask {
     }
 
     /// Returns the height of the oldest block that must be kept, and an explanation if that is older than the retention
-    /// asks for.
+    /// setting asks for.
     fn first_kept(&self) -> Result<(u64, Option<String>), LedgerError> {
         let context = &*self.context;
         let ledger = &context.ledger;

@@ -23,7 +23,7 @@ use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 use crate::halt_reason::HaltReason;
 use crate::own_account::OwnAccount;
 
-/// The reason why the installed recovery document does not apply to a group.
+/// The reason why the installed quorum-recovery document does not apply to a group.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DocumentError {
     #[error("it is for group {found}, this is group {group}")]
@@ -41,7 +41,7 @@ pub(crate) enum DocumentError {
 /// quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum RecoveryFile {
-    /// No recovery file is installed.
+    /// No quorum-recovery file is installed.
     #[default]
     None,
     /// The file cannot be read or parsed.
@@ -50,14 +50,14 @@ pub enum RecoveryFile {
 }
 
 impl RecoveryFile {
-    /// Returns the installed recovery document, if any. Fails with an explanation if the file is unusable or is for a
-    /// different group or genesis than `ledger`.
+    /// Returns the installed quorum-recovery document, if any. Fails with an explanation if the file is unusable or is
+    /// for a different group or genesis than `ledger`.
     pub(crate) fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, DocumentError> {
         self.document_for(ledger.genesis().group_id, ledger.genesis_hash())
     }
 
-    /// Returns the installed recovery document, if any. Fails with an explanation if the file is unusable or does not
-    /// match the given group and genesis hash.
+    /// Returns the installed quorum-recovery document, if any. Fails with an explanation if the file is unusable or
+    /// does not match the given group and genesis hash.
     pub(crate) fn document_for(
         &self,
         group: types::GroupId,
@@ -80,10 +80,10 @@ impl RecoveryFile {
     }
 }
 
-/// A recovery document that this node follows for the next block, together with its digest.
+/// A quorum-recovery document that this node follows for the next block, together with its digest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AdoptedRecovery {
-    /// The document that the committee signed.
+    /// The quorum-recovery document, as signed by the group's governance committee.
     pub(crate) recovery: Arc<Recovery>,
     pub(crate) digest: B256,
 }
@@ -94,14 +94,15 @@ impl AdoptedRecovery {
         Self { recovery, digest }
     }
 
-    /// Returns the recovery that the vote log records as adopted for the block after `head`, if any.
+    /// Returns the quorum-recovery document that the vote log records as adopted for the block after `head`, if any.
     pub(crate) fn in_log(log: &[Record], head: &Head, suite: &dyn Suite) -> Option<Self> {
         // A log outlasts a restore, so it may have a recovery of an abandoned branch.
         let found = Record::recovery(log, head.height.saturating_add(1)).filter(|it| it.block == head.hash)?;
         Some(Self::new(Arc::new(found.clone()), suite))
     }
 
-    /// Returns the recovery's digest and the height of the block that records it, in the form that the consensus uses.
+    /// Returns the digest of the quorum-recovery document and the height of the block that records it, in the form that
+    /// the consensus uses.
     pub(crate) fn recovered(&self) -> RecoveredHeight {
         RecoveredHeight {
             height: self.recovery.recovered_height(),
@@ -109,32 +110,32 @@ impl AdoptedRecovery {
         }
     }
 
-    /// Returns whether the recovery applies to the block directly after height `head`.
+    /// Returns whether the quorum-recovery document applies to the block directly after height `head`.
     pub(crate) fn is_next(&self, head: u64) -> bool {
         self.recovery.height == head
     }
 }
 
-/// How far this node has got in applying the installed recovery document.
+/// How far this node has got in applying the installed quorum-recovery document.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RecoveryStatus {
-    /// There is no recovery file.
+    /// There is no quorum-recovery file.
     #[default]
     Absent,
-    /// The ledger has not yet reached the block from which the recovery continues.
+    /// The ledger has not yet reached the block from which the quorum-recovery document restarts the group.
     Pending,
-    /// The node has adopted the recovery, whose sealers decide the next block.
+    /// The node has adopted the quorum-recovery document, whose sealers decide the next block.
     Adopted,
-    /// The recovery is valid for the ledger's latest block and can be adopted now.
+    /// The quorum-recovery document is valid for the ledger's latest block and can be adopted now.
     Due(AdoptedRecovery),
-    /// The recovery is complete: a block in the ledger records it.
+    /// A block in the ledger records the quorum-recovery document, so the group's restart is complete.
     Done,
-    /// The recovery cannot be applied and has no effect. The text is the reason, for the log.
+    /// The quorum-recovery document cannot be applied and has no effect. The text is the reason, for the log.
     Refused(String),
 }
 
-/// Collects the inputs for deciding which recovery, if any, applies to the ledger's next block. `adopted` is the last
-/// recovery that this node has adopted.
+/// Collects the inputs for deciding which quorum-recovery document, if any, applies to the ledger's next block.
+/// `adopted` is the last recovery that this node has adopted.
 ///
 /// # Errors
 ///
@@ -168,9 +169,11 @@ pub(crate) fn facts<'a>(
     })
 }
 
-/// Evaluates an installed recovery against this ledger.
+/// Determines whether the installed quorum-recovery document is pending, due, adopted, already recorded or refused for
+/// this ledger.
 ///
 /// # Errors
+///
 /// Fails if the ledger cannot be read.
 pub(crate) fn evaluate(
     installed: &RecoveryFile,
@@ -193,7 +196,8 @@ pub(crate) fn evaluate(
     })
 }
 
-/// Checks whether the chain continued with this recovery or without it.
+/// Returns the status of a quorum-recovery document whose height the ledger has already passed, depending on whether
+/// the chain recorded it or continued without it.
 fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoveryStatus, HaltReason> {
     let height = found.recovery.recovered_height();
     let carried = recovery_in_force(ledger, height)?.filter(|it| it.height == height);
@@ -209,27 +213,27 @@ fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoverySta
     }
 }
 
-/// Returns the most recent recovery at or below `height`, which determines the signing domain of the votes there. It is
-/// read from the latest state, so the block that recorded it need not be available.
+/// Returns the most recent quorum-recovery document at or below `height`, which determines the signing domain of the
+/// votes there. It is read from the latest state, so the block that recorded it need not be available.
 pub(crate) fn recovery_in_force(ledger: &Ledger, height: u64) -> Result<Option<RecoveredHeight>, HaltReason> {
     Ok(recorded_recoveries(ledger)?.into_iter().rfind(|it| it.height <= height))
 }
 
-/// Returns all recoveries that the ledger has recorded, oldest first.
+/// Returns all quorum-recovery documents that the ledger has recorded, oldest first.
 pub(crate) fn recorded_recoveries(ledger: &Ledger) -> Result<Vec<RecoveredHeight>, HaltReason> {
     let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
     Ok(state.map(|state| state.recoveries().to_vec()).unwrap_or_default())
 }
 
-/// The recovery that a block records in its first transaction, validated against the parent's state.
+/// The quorum-recovery document that a block records in its first transaction, validated against the parent's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BlockRecovery {
     pub(crate) digest: B256,
-    /// The new sealers, which certify the block that records the recovery and also the block after it.
+    /// The new sealers, which certify the block that records the quorum-recovery document and also the block after it.
     pub(crate) sealers: SealerSet,
 }
 
-/// Builds the transaction that records a recovery document at the start of a block. Its authority comes from the
+/// Builds the transaction that records a quorum-recovery document at the start of a block. Its authority comes from the
 /// document's signatures, not from its sender.
 ///
 /// # Errors

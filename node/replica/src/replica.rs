@@ -40,7 +40,7 @@ impl Replica {
     }
 
     /// Applies the current contents of `group.N.checkpoint` and `group.N.recovery`. The group halts if its ledger
-    /// contradicts the checkpoint.
+    /// contradicts the trusted checkpoint.
     pub fn install(&self, checkpoint: Option<Checkpoint>, installed: RecoveryFile) {
         if self.context.trusted.lock().installed != installed {
             self.context.driver.send(DriverEvent::Install(installed.clone()));
@@ -63,8 +63,8 @@ impl Replica {
         self.context.lost_height()
     }
 
-    /// Returns whether the ledger contradicts the trusted checkpoint or is still
-    /// [unconfirmed](HistoryStatus::unconfirmed) by it. Such a ledger must not be served to clients or backed up.
+    /// Returns whether the ledger contradicts the trusted checkpoint or could have been forged by former sealers and is
+    /// [not yet linked](HistoryStatus::unconfirmed) to it. Such a ledger must not be served to clients or backed up.
     pub fn may_be_forged(&self) -> bool {
         self.context.is_unconfirmed()
             || self
@@ -147,8 +147,8 @@ impl Replica {
         })
     }
 
-    /// Returns why the last attempt to find a snapshot, or the headers below the checkpoint, failed. Any peer can cause
-    /// such a failure.
+    /// Returns why the last attempt to find a snapshot, or the headers below the trusted checkpoint, failed. Any peer
+    /// can cause such a failure.
     pub fn join_failure(&self) -> Option<String> {
         self.context.joining.failure()
     }
@@ -169,13 +169,13 @@ impl Replica {
         self.context.holders(part, height)
     }
 
-    /// Returns the vote log's incarnation: the random value that a recovery document must list to end this node's
-    /// abstention from voting (ADR 0095).
+    /// Returns the vote log's current random identifier. If this node has stopped voting because it may have lost
+    /// votes, a quorum-recovery document must list this value to let it vote again (ADR 0095).
     pub fn incarnation(&self) -> B256 {
         self.context.incarnation.get()
     }
 
-    /// Returns the hash function of the consortium's edition: Keccak-256 or SM3.
+    /// Returns the consortium's hash function: Keccak-256 or SM3.
     pub fn hash_fn(&self) -> HashFn {
         self.context.suite.hash_fn()
     }

@@ -23,7 +23,7 @@ pub enum TaskKind {
     SnapshotService,
     /// Scans the state of one snapshot to index its chunks for serving, and then ends.
     SnapshotIndex,
-    /// Fetches a snapshot, the headers below the checkpoint, and old blocks.
+    /// Fetches a snapshot, the headers below the trusted checkpoint, and old blocks.
     Join,
 }
 

@@ -7,12 +7,13 @@
 
 use althing_consensus::Record;
 
-/// The placeholder for the end of an abstention that is not determined yet. It is also the pseudo-height of abstention
-/// records in the vote log, which are not votes.
+/// The placeholder height for a node that must not vote, because it may have lost votes, and does not know yet through
+/// which height. The vote log also stores `Record::Abstain` under this pseudo-height, which tells it apart from votes.
 const OPEN: u64 = u64::MAX;
 
-/// Proof that the vote log is outdated, as after restoring a backup. The host must restart the consensus with an undetermined abstention
-/// before its next step, and tell sync.
+/// Proof that this node's vote log is outdated, as after restoring a backup. Before the next consensus step, the node
+/// must restart its consensus with voting suspended indefinitely, and tell block sync, which determines when voting may
+/// resume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LostVotes {
     /// The height at which peers hold a signature of this node that its vote log lacks.
@@ -21,7 +22,7 @@ pub struct LostVotes {
     pub known: u64,
 }
 
-/// The end of an abstention, as sync has determined it.
+/// Block sync's conclusion about when a node that may have lost its vote records can safely vote again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AbstentionEnd {
     /// The last height at which the node must not vote; 0 if the group is new.
@@ -34,7 +35,8 @@ pub struct AbstentionEnd {
 /// Tracks the heights that a node's vote log covers, to detect lost votes and decide when the node must stop voting.
 #[derive(Debug)]
 pub struct Abstention {
-    /// Whether the node waits for sync to determine the end of its abstention.
+    /// Whether the node has stopped voting because it may have lost votes, and waits for block sync to determine when
+    /// it may resume.
     is_open: bool,
     /// How often this process has found that votes were lost.
     losses: u64,
@@ -42,12 +44,14 @@ pub struct Abstention {
     voted_through: u64,
     /// The last height whose votes the log may have dropped.
     forgotten: u64,
-    /// The last height of the abstention that the vote log recorded at process start; `OPEN` if it recorded none.
+    /// The last height at which the node must not vote, according to the vote log at process start; `OPEN` if the log
+    /// did not say.
     found: u64,
-    /// The greatest height at which a recovery takes effect, among those in the vote log at process start; 0 if there
-    /// was none.
+    /// The greatest height at which a recovery from quorum loss takes effect, among those in the vote log at process
+    /// start; 0 if there was none.
     recovered: u64,
-    /// The abstention height of a pending consensus restart, which is deferred until the decided block is written.
+    /// The last height at which the node must not vote after a pending consensus restart. The restart waits until the
+    /// decided block is written to the ledger.
     deferred: Option<u64>,
 }
 
@@ -76,14 +80,14 @@ impl Abstention {
         heights.fold(Record::forgotten(log), u64::max)
     }
 
-    /// Returns the height through which the node must abstain because its ledger, at `head`, is behind its vote log.
+    /// Returns the height through which the node must not vote because its ledger, at `head`, is behind its vote log.
     ///
-    /// Returns `None` unless that height exceeds `through`, which defaults to the logged abstention. `installed` is the
-    /// height at which the installed recovery takes effect.
+    /// Returns `None` unless that height exceeds `through`, the existing restriction, which defaults to the one in the
+    /// log. `installed` is the height at which the installed quorum-recovery document takes effect.
     ///
-    /// The abstention normally covers only the pruned votes. Later votes stay binding, so that a group that needs them
-    /// can make progress. If a recovery lies ahead, however, their signing domain is unknown, and the abstention covers
-    /// them too.
+    /// The result normally covers only the votes that were pruned from the log. Later votes stay binding, so that a
+    /// group that needs them can make progress. If a recovery takes effect above `head`, however, it is unknown which
+    /// branch they were signed for, so the result covers them too.
     pub fn behind(&self, through: Option<u64>, head: u64, installed: Option<u64>) -> Option<u64> {
         let through = through.unwrap_or(self.found);
         let needed = match through.max(self.forgotten) {
@@ -105,9 +109,10 @@ impl Abstention {
         })
     }
 
-    /// Ends the abstention because a recovery from the block at height `through` lists this vote log's incarnation.
+    /// Lets a node that lost votes vote again, because a quorum-recovery document restarts the chain from the block at
+    /// height `through` and lists this vote log's random identifier (its incarnation).
     ///
-    /// Votes above that height were in another signing domain, and signatures below it prove no further loss. The
+    /// Lost votes above that height belong to the abandoned branch, and signatures below it prove no further loss. The
     /// caller must store the returned record in place of the previous `Record::Forgotten`.
     pub const fn freed(&mut self, through: u64) -> Record {
         self.voted_through = through;
@@ -116,16 +121,17 @@ impl Abstention {
         Record::Forgotten { through }
     }
 
-    /// Returns whether `log` leaves the end of the node's abstention undetermined. That is so for a new log, which is
-    /// indistinguishable from a lost one, and after a crash before sync determined the end.
+    /// Returns whether the vote log leaves it undetermined from which height the node may vote. That is so for a new
+    /// log, which is indistinguishable from a lost one, and after a crash before block sync determined the height.
     pub fn is_open(log: &[Record]) -> bool {
         Record::abstention(log).is_none_or(|through| through == OPEN)
     }
 
-    /// Returns whether the log holds no votes, only the conclusion that the group was new and no abstention was needed.
+    /// Returns whether the vote log holds no votes, only the conclusion that the group was new, so that the node could
+    /// not have lost any.
     ///
-    /// If such a node then gets a ledger from a snapshot, it must abstain again. The conclusion may have been wrong,
-    /// and the snapshot skips the certificates in which its own signature would have shown that.
+    /// If such a node then gets a ledger from a snapshot, it must suspend voting again. The conclusion may have been
+    /// wrong, and the snapshot skips the commit certificates in which its own signature would have shown that.
     pub fn rests_on_a_new_group(log: &[Record]) -> bool {
         Record::abstention(log) == Some(0) && Self::reach(log) == 0
     }
@@ -138,7 +144,7 @@ impl Abstention {
     }
 
     /// Tracks a record that was just written to the vote log under `height`. Returns whether it counts as a vote, which
-    /// abstention and recovery records do not.
+    /// `Record::Abstain` and `Record::Recovered` do not.
     pub fn persisted(&mut self, height: u64) -> bool {
         if height < Record::FORGOTTEN {
             self.voted_through = self.voted_through.max(height);
@@ -146,8 +152,8 @@ impl Abstention {
         height != OPEN
     }
 
-    /// Checks whether peers hold a signature of this node above the heights that its vote log covers, and if so begins
-    /// an abstention and returns the proof.
+    /// Checks whether peers hold a signature of this node above the heights that its vote log covers, and if so
+    /// suspends voting and returns the proof that votes were lost.
     ///
     /// `signed` is the greatest height of this node's signatures in an imported certificate or a verified message.
     /// `is_writing` means that a decided block is not in the ledger yet.
@@ -158,8 +164,9 @@ impl Abstention {
         Some(LostVotes { height, known })
     }
 
-    /// Begins an open-ended abstention because votes were lost. The caller restarts the consensus. `is_writing` means
-    /// that a decided block is not in the ledger yet, in which case a second restart follows that write.
+    /// Suspends voting indefinitely because votes are missing from the vote log. The caller restarts the consensus.
+    /// `is_writing` means that a decided block is not in the ledger yet, in which case a second restart follows that
+    /// write.
     pub fn lost(&mut self, is_writing: bool) {
         self.is_open = true;
         self.losses += 1;
@@ -167,8 +174,9 @@ impl Abstention {
         self.deferred = is_writing.then_some(OPEN);
     }
 
-    /// Takes the end of the abstention from sync, and returns its height if the consensus is to restart now. The end is ignored if a
-    /// recovery has already let the node vote, or if further votes were found lost in the meantime.
+    /// Takes the last height at which this node must not vote, as block sync has determined it, and returns it if the
+    /// consensus is to restart now. It is ignored if a quorum-recovery document has already let the node vote, or if
+    /// further votes were found lost in the meantime.
     pub fn determined(&mut self, end: AbstentionEnd, is_writing: bool) -> Option<u64> {
         if !self.is_open || end.losses != self.losses {
             return None;
@@ -177,15 +185,16 @@ impl Abstention {
         self.restart_with(end.through, is_writing)
     }
 
-    /// Requests a restart of the consensus with an abstention through this height, and returns the height if the restart is due now. A
-    /// consensus that restarted before the decided block is written would stay behind the ledger.
+    /// Requests a restart of the consensus with voting suspended through the height `through`, and returns that height
+    /// if the restart is due now. While a decided block is still being written (`is_writing`), the restart is deferred,
+    /// because the consensus would otherwise start behind the ledger.
     pub fn restart_with(&mut self, through: u64, is_writing: bool) -> Option<u64> {
         self.deferred = Some(through);
         self.written(is_writing)
     }
 
-    /// Returns the abstention height of a deferred consensus restart, once no decided block is waiting to be written.
-    /// The host calls it after writing each block.
+    /// If a consensus restart was deferred and no decided block is still waiting to be written, returns the height
+    /// through which the restarted consensus must not vote. The node calls it after writing each block.
     pub fn written(&mut self, is_writing: bool) -> Option<u64> {
         self.deferred.take_if(|_| !is_writing)
     }

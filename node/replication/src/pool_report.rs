@@ -40,7 +40,8 @@ impl PoolReport {
         self.is_released = true;
     }
 
-    /// Returns whether the consensus may be given any reason to produce a block yet, including a heartbeat.
+    /// Returns whether the consensus may be given any reason to produce a block yet, including an idle group's periodic
+    /// empty block.
     pub const fn is_released(&self) -> bool {
         self.is_released
     }

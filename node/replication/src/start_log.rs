@@ -20,8 +20,9 @@ impl StartLog {
         Self { found, lasting }
     }
 
-    /// Tracks a record that is written to the vote log. Returns whether it must replace the earlier records of its
-    /// pseudo-height, which pruning would never drop.
+    /// Tracks a record that is written to the vote log. Returns whether it must replace the earlier records stored
+    /// under `height`. That is so for records such as Raft's term, which are stored under a reserved, very large height
+    /// that pruning never reaches.
     pub fn persisted(&mut self, height: u64, record: &Bytes) -> bool {
         let is_lasting = height == Record::LASTING;
         if is_lasting {

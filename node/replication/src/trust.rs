@@ -10,7 +10,8 @@ use althing_consensus::{Domains, OtherBranch, Protocol, RecoveredHeight};
 use althing_crypto::Suite;
 use althing_types::{B256, Checkpoint, CommitCertificate, HashFn, Recovery, SealerSet};
 
-/// What a node believes without proof: its genesis, its checkpoint, and the recoveries that its administrator has installed.
+/// What a node believes without proof: its genesis, its trusted checkpoint, and the quorum-recovery documents that its
+/// administrator has installed.
 #[derive(Clone, Debug)]
 pub struct Trust {
     protocol: &'static dyn Protocol,
@@ -20,7 +21,8 @@ pub struct Trust {
     recoveries: Vec<RecoveredHeight>,
 }
 
-/// The block that a ledger must contain: that of the checkpoint, or the last block before a recovery that has abandoned the checkpoint.
+/// The trusted block that a ledger must contain: the node's configured checkpoint or, if a recovery from quorum loss
+/// has abandoned that block, the last block before the recovery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anchor {
     pub height: u64,
@@ -29,7 +31,8 @@ pub struct Anchor {
     pub sealers: SealerSet,
 }
 
-/// Why a source's chain is not accepted. Only [`Unproven::False`] shows that the source lies.
+/// The reason why a chain from a peer, a backup or an external database is not accepted. Only [`Unproven::False`] shows
+/// that the source lies.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unproven {
     #[error("{0}")]
@@ -50,7 +53,8 @@ pub enum Unproven {
 }
 
 impl Trust {
-    /// Combines a node's checkpoint and its installed recovery. Both must belong to the group with the genesis hash `genesis`.
+    /// Combines a node's trusted checkpoint and its installed quorum-recovery document. Both must belong to the group
+    /// with the genesis hash `genesis`.
     pub fn new(
         protocol: &'static dyn Protocol,
         suite: Arc<dyn Suite>,
@@ -91,7 +95,7 @@ impl Trust {
         self.anchor.as_ref().map_or(0, |anchor| anchor.height)
     }
 
-    /// Returns the installed recoveries, oldest first. A chain must have these and no others (ADR 0056).
+    /// Returns the installed quorum-recovery documents, oldest first. A chain must have these and no others (ADR 0056).
     pub fn recoveries(&self) -> &[RecoveredHeight] {
         &self.recoveries
     }
@@ -100,8 +104,8 @@ impl Trust {
         self.suite.hash_fn()
     }
 
-    /// Checks that the block at `height` carries the recovery that is installed for that height, or none if none is.
-    /// `carried` is the digest of the recovery in the block.
+    /// Checks that the block at `height` carries the quorum-recovery document that is installed for that height, or
+    /// none if none is. `carried` is the digest of the recovery in the block.
     pub fn check_recovery(&self, height: u64, carried: Option<B256>) -> Result<(), Unproven> {
         let installed = self.recoveries.iter().find(|it| it.height == height);
         OtherBranch::check(installed.map(|it| it.digest), carried).map_err(|other| match other {
@@ -110,8 +114,9 @@ impl Trust {
         })
     }
 
-    /// Verifies that a quorum of `sealers` has signed the certificate, and that it does not contradict the checkpoint.
-    /// `recovered` is the last recovery up to its height, which determines the signing domain.
+    /// Verifies that a quorum of `sealers` has signed the certificate, and that it does not contradict the trusted
+    /// checkpoint. `recovered` is the last recovery from quorum loss up to its height, which determines the signing
+    /// domain.
     pub fn check_certificate(
         &self,
         certificate: &CommitCertificate,

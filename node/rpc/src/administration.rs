@@ -15,9 +15,9 @@ fn status(call: &Call<'_>) -> Answer {
     call.answer(&call.session.context.node.status())
 }
 
-/// Handles `althing_exchangeBundles`, with which the operator exchanges agencies' signed public facts with the node.
-/// The two optional parameters are the digests of the bundles that the caller already has, and the bundles that it
-/// supplies.
+/// Handles `althing_exchangeBundles`, with which the operator and the node exchange agencies' signed bundles of
+/// certificates and addresses. The two optional parameters are the digests of the bundles that the caller already has,
+/// and the bundles that it supplies.
 fn exchange_bundles(call: &Call<'_>) -> Answer {
     let known = call.arguments.optional(0, "digests")?.unwrap_or_default();
     let given = call.arguments.optional(1, "bundles")?.unwrap_or_default();

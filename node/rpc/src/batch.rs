@@ -17,11 +17,12 @@ use crate::methods::Method;
 use crate::session::{Answer, Session};
 use crate::work::{Params, Work};
 
-/// The bytes of batch responses that one memory permit covers. A batch with less output needs no permit.
+/// The unit, in bytes, in which a JSON-RPC batch reserves memory for its responses from the server's shared budget. A
+/// batch with less output reserves nothing.
 const PERMIT_BYTES: usize = 128 << 10;
 
-/// Creates the pool of memory permits that all batches in progress share. It has room for three responses of the
-/// maximum size.
+/// Creates the semaphore that limits the memory for the responses of all JSON-RPC batches in progress. It has room for
+/// three responses of the maximum size.
 pub(crate) fn memory_pool(limits: &Limits) -> PermitPool {
     PermitPool::new(3 * limits.response_bytes as usize / PERMIT_BYTES)
 }
@@ -156,7 +157,7 @@ struct Answers {
     limit: usize,
     notified: bool,
     memory: Vec<Permit>,
-    /// Whether a memory permit was refused.
+    /// Whether the batch failed to reserve memory for its responses, so that it is answered with a single error.
     is_refused: bool,
 }
 
@@ -190,9 +191,9 @@ impl Answers {
         }
     }
 
-    /// Acquires memory permits for the responses so far, and returns whether the batch may continue. Returns false if
-    /// the size limit is exceeded or no permit is free. It never waits, because batches that hold permits could
-    /// deadlock.
+    /// Reserves memory from the shared budget for the responses so far, and returns whether the batch may continue.
+    /// Returns false if the size limit is exceeded or the reservation fails. It never waits, because batches that each
+    /// hold part of the budget could deadlock.
     fn may_grow(&mut self, session: &Session) -> bool {
         while !self.is_refused && self.bytes <= self.limit && self.memory.len() < self.bytes / PERMIT_BYTES {
             match session.context.batches.try_acquire(&session.client_id) {

@@ -35,7 +35,7 @@ pub(crate) async fn run<T: Send + 'static>(
 }
 
 /// Submits transactions to the pool, and returns the result for each in order. Signatures are verified on a blocking
-/// thread, under a submission permit. Fails if the deadline passes.
+/// thread, within the limit on concurrent submissions. Fails if the deadline passes.
 pub(crate) async fn submit_to_pool(
     session: &Arc<Session>,
     group: Arc<dyn GroupBackend>,

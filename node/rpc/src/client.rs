@@ -108,7 +108,8 @@ impl Access {
     }
 
     /// Returns whether the client may read a group whose read permission is granted to `readers`. Administrators always
-    /// may: they can read the node's disk anyway, and the operator needs the state to vote.
+    /// may: they can read the node's disk anyway, and the operator, which is one, must read the chain to cast
+    /// governance votes.
     fn may_read(&self, readers: &Grantees) -> bool {
         let is_named =
             || matches!(self, Self::Authenticated(client) if readers.name_client(&client.agency, &client.name));

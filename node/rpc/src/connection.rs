@@ -41,11 +41,12 @@ const HEAD_BYTES: usize = 32 << 10;
 /// completely.
 const READ_AHEAD_BYTES: usize = 256 << 10;
 
-/// How long a connection may leave its responses unread while that blocks other connections of the same client.
+/// How long a connection may leave its responses unread while its client is over the limit on unread bytes, which
+/// blocks all of that client's connections.
 const IN_THE_WAY_FOR: Duration = Duration::from_secs(1);
 
 /// Watches a connection, and aborts it if the client reads none of its pending responses for `period`. It aborts sooner
-/// if those responses block the client's other connections.
+/// if the client is over the limit on unread bytes that all its connections share.
 pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
     let step = period.min(IN_THE_WAY_FOR);
     let mut before = None;

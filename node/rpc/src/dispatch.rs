@@ -65,8 +65,8 @@ pub(crate) fn admit(session: &Session, request: &Request<'_>) -> Result<Method, 
     admitted.inspect_err(|_| metrics.observe(name, RequestOutcome::Error, Duration::ZERO))
 }
 
-/// Runs the handler of an admitted request and returns its response. For [`Work::ReadAfter`], the caller must have done
-/// the wait.
+/// Runs the handler of an authorised request and returns its response. If the method has a preliminary wait
+/// ([`Work::ReadAfter`]), such as for a pending receipt, the caller must have completed it.
 pub(crate) async fn execute(
     session: &Arc<Session>,
     Method { name, work, .. }: Method,

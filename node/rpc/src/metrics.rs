@@ -70,7 +70,7 @@ impl EncodeLabelValue for ConnectionRefusal {
     }
 }
 
-/// Why the node ended a channel connection.
+/// Why the node ended a FISCO SDK connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ChannelFault {
     Malformed,
@@ -88,11 +88,11 @@ pub(crate) struct Metrics {
     seconds: Family<MethodLabels, Histogram, fn() -> Histogram>,
     refused: Family<RefusalLabels, Counter>,
     channel_faults: Family<[(&'static str, &'static str); 1], Counter>,
-    /// The number of open connections on the channel port. `connections` includes them.
+    /// The number of open connections on the port for FISCO's SDKs. `connections` includes them.
     pub(crate) channel_connections: Gauge<i64, AtomicI64>,
     pub(crate) channel_filters: Gauge<i64, AtomicI64>,
     pub(crate) channel_receipts: Counter,
-    /// The number of open connections on both ports.
+    /// The number of open connections on the JSON-RPC and FISCO SDK ports together.
     pub(crate) connections: Gauge<i64, AtomicI64>,
     /// The number of pending transactions for whose receipts a request is currently waiting.
     pub(crate) receipts_waiting: Gauge<i64, AtomicI64>,
@@ -167,7 +167,7 @@ impl Metrics {
         metrics
     }
 
-    /// Counts a channel connection that the node ended.
+    /// Counts a FISCO SDK connection that the node ended.
     pub(crate) fn channel_fault(&self, fault: ChannelFault) {
         let reason = match fault {
             ChannelFault::Malformed => "malformed",

@@ -14,8 +14,8 @@ use crate::error::RpcError;
 /// The size above which only one result is serialised at a time.
 const LONG_BYTES: usize = 1 << 20;
 
-/// Serialises RPC results, the large ones one at a time. This bounds memory, which the concurrency permits alone do
-/// not, because they count requests.
+/// Serialises RPC results, the large ones one at a time. This bounds memory use, since the limits on concurrent
+/// requests ignore the size of their results.
 #[derive(Debug, Default)]
 pub(crate) struct ResultBuffers(Mutex<()>);
 

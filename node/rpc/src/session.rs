@@ -85,7 +85,7 @@ pub(crate) struct Session {
     pub(crate) access: Access,
     /// The connection's back-pressure state, through which it can also be closed.
     pub(crate) flow: Arc<FlowControl>,
-    /// The details of an HTTP or WebSocket request, or `None` on a channel connection.
+    /// The details of an HTTP or WebSocket request, or `None` on a FISCO SDK connection.
     pub(crate) transport: Option<Transport>,
 }
 
@@ -125,7 +125,8 @@ impl Session {
         error
     }
 
-    /// Returns the refused group if it is syncing, and the only obstacle is that its ledger does not list this node.
+    /// Returns the group that the error `why` names, if this node is still joining it: the error is `NotMember`, and
+    /// the node is syncing the group's blocks.
     fn joining(&self, why: GroupUnavailable) -> Option<Arc<dyn GroupBackend>> {
         let GroupUnavailable::NotMember(id) = why else {
             return None;

@@ -89,7 +89,7 @@ impl GroupRpc {
     }
 
     /// Returns whether the ledger may lack recent blocks: the node is joining, is far behind, has lost blocks, or has a
-    /// ledger that its checkpoint has not confirmed.
+    /// ledger that is not yet linked to its trusted checkpoint.
     fn lacks_new_blocks(&self) -> bool {
         self.group.join_progress().is_some()
             || self.group.lost_height().is_some()

@@ -26,7 +26,8 @@ pub struct NodeFacts {
     pub default_group: Option<GroupId>,
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The edition's suffix of FISCO's version string.
+    /// The suffix of the FISCO version string, from which SDKs detect whether the chain uses standard or SM
+    /// cryptography.
     pub version_suffix: &'static str,
     pub network: NetworkHandle,
     pub amop: Arc<Amop>,

@@ -37,7 +37,8 @@ use crate::os::one_line::one_line;
 const KEY_BYTES_MIN: usize = 32;
 /// The length to which error messages from the backup server are truncated, since they are untrusted.
 const ERROR_CHARS_MAX: usize = 500;
-/// The maximum number of backups that are listed from the target. It is well above a year of one backup per minute.
+/// The maximum number of backups that are listed from the backup storage. It is well above a year of one backup per
+/// minute.
 const LISTED_MAX: usize = 2_000_000;
 
 /// Identifies one node's backups of one ledger, with the settings needed to access them.
@@ -91,8 +92,8 @@ pub(crate) struct Index {
     /// The ledger's storage format at the time of the backup. Backups have no separate format version.
     pub(crate) format: u32,
     pub(crate) name: Name,
-    /// A random id that is authenticated with each part. It distinguishes the parts from those that a failed attempt
-    /// left under the same names.
+    /// A random id that is authenticated with each data object (part) of the backup. It distinguishes the parts from
+    /// those that a failed attempt left under the same names.
     pub(crate) attempt: B256,
     /// For an incremental backup, the `attempt` id of its full backup. `None` for a full backup.
     pub(crate) base: Option<B256>,
@@ -103,34 +104,37 @@ pub(crate) struct Index {
     pub(crate) height: u64,
     pub(crate) hash: B256,
     pub(crate) block_ms: u64,
-    /// The digests of the chain's recovery documents up to the backup's last block.
+    /// The digests of the chain's quorum-recovery documents up to the backup's last block.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recoveries: Vec<B256>,
-    /// The height of the last block in this series' full backup.
+    /// The height of the last block in the full backup that this one is, or builds on.
     pub(crate) full_height: u64,
     pub(crate) full_ms: u64,
-    /// The first block in this series' full backup, or `None` if it has all blocks from the start.
+    /// The first block in the full backup that this one is, or builds on, or `None` if it has all blocks from the
+    /// start.
     pub(crate) first: Option<u64>,
     /// The state snapshot of a full backup. `None` for an incremental backup, or if the chain had no snapshot yet.
     pub(crate) snapshot: Option<SavedSnapshot>,
-    /// The height of the first block in each part that holds blocks, with their certificates and receipts. These are
-    /// the last parts of the backup.
+    /// The height of the first block in each of the backup's data objects (parts) that holds blocks, with their
+    /// certificates and receipts. These are the last parts of the backup.
     pub(crate) block_parts: Vec<u64>,
 }
 
-/// The ranges of part numbers in which a full backup stores its state snapshot. Each part is an RLP list of byte
-/// strings.
+/// The ranges of numbered data objects (parts) in which a full backup stores its state snapshot. Each part is an RLP
+/// list of byte strings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedSnapshot {
     pub(crate) height: u64,
-    /// The parts that hold the history of changes to the sealer set.
+    /// The numbers of the backup's data objects (parts) that hold the history of changes to the sealer set.
     pub(crate) changes: Range<u64>,
     pub(crate) chunks: Range<u64>,
-    /// The parts that hold contract code and table rows, each prefixed with its hash.
+    /// The numbers of the backup's data objects (parts) that hold contract code and table rows, each prefixed with its
+    /// hash.
     pub(crate) values: Range<u64>,
 }
 
-/// The backups found in a target: for each series, the numbers of its backups in ascending order.
+/// The backups found in a folder or S3 bucket: for each series (a full backup and its increments), the numbers of its
+/// backups in ascending order.
 pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
 
 /// Access to one ledger's encrypted backups in a folder or S3 bucket. Its methods block, and must not be called from an
@@ -138,9 +142,9 @@ pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
 pub(crate) struct Archive {
     store: Box<dyn ObjectStore>,
     cipher: Cipher,
-    /// The path of this ledger's backups within the target.
+    /// The path of this ledger's backups within the backup storage.
     folder: String,
-    /// The target's folder or `s3://` URL, for messages.
+    /// The folder or `s3://` URL where the backups are stored, for messages.
     target: String,
     pub(crate) stop: CancellationToken,
     /// The runtime that drives the object store's requests. It is `None` only during `drop`.
@@ -293,7 +297,7 @@ impl Archive {
         Ok(())
     }
 
-    /// Deletes the parts that a failed backup has already written.
+    /// Deletes the data objects that a failed backup has already written.
     pub(crate) fn abandon(&self, index: &Index) -> anyhow::Result<()> {
         self.delete_each((0..index.parts).map(|part| index.name.part(part)))
     }
@@ -320,7 +324,8 @@ impl Archive {
         self.get(&index.name.part(part), index.attempt)
     }
 
-    /// Deletes all backup series except those in `kept`, and any parts left by an interrupted earlier deletion.
+    /// Deletes all backup series (each a full backup and its increments) except those in `kept`, and any parts left by
+    /// an interrupted earlier deletion.
     pub(crate) fn retain(&self, listing: &Listing, kept: &[u64]) -> anyhow::Result<()> {
         for (&series, numbers) in listing.iter().filter(|(series, _)| !kept.contains(series)) {
             self.delete_each(numbers.iter().map(|&number| Name { series, number }.index()))?;
@@ -352,7 +357,7 @@ impl Archive {
 }
 
 /// The error for a backup object that is missing, damaged or encrypted with another key, as opposed to a failure to
-/// reach the target.
+/// reach the backup storage.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Unusable(String);

@@ -138,11 +138,11 @@ pub(crate) struct Restore<'a> {
     pub(crate) archive: &'a Archive,
     pub(crate) spec: &'a GroupSpec,
     pub(crate) env: &'a Environment,
-    /// The last block to restore. `None` selects the newest one, unless an installed recovery document ends the chain
-    /// earlier.
+    /// The last block to restore. `None` selects the newest one, unless an installed quorum-recovery document ends the
+    /// chain earlier.
     pub(crate) height: Option<u64>,
-    /// The height of the last backup according to this node's disk. If the target ends below it, newer backups were
-    /// deleted or withheld, and the restore fails.
+    /// The height of the last backup according to this node's disk. If the backup storage ends below it, newer backups
+    /// were deleted or withheld, and the restore fails.
     pub(crate) last_written: Option<u64>,
     pub(crate) progress: &'a dyn Fn(Progress),
     pub(crate) stopped: &'a AtomicBool,
@@ -206,8 +206,8 @@ impl Restore<'_> {
         }))
     }
 
-    /// Records in `lost` the transactions above `height` from the `restored` series, all later series and the `former`
-    /// ledger.
+    /// Records in `lost` the transactions that a restore to `height` discards. They are collected from the backup
+    /// series `restored` (a full backup and its increments), all later series and the `former` ledger.
     fn note_lost(&self, restored: u64, height: u64, former: Option<Ledger>, lost: &mut Lost) -> anyhow::Result<()> {
         for (&series, numbers) in self.archive.list()?.range(restored..) {
             let noted = Series::open(self.archive, series, numbers).and_then(|series| {
@@ -228,7 +228,7 @@ impl Restore<'_> {
     }
 
     /// Builds and verifies a ledger from the backups in a subfolder of `folder`, without installing it. Returns it with
-    /// the number of the series used, or `None` if there is no backup.
+    /// the number of the series (a full backup and its increments) used, or `None` if there is no backup.
     pub(crate) fn build(&self, folder: &Path, scope: Scope) -> anyhow::Result<Option<(Ledger, u64)>> {
         let Some((series, last)) = self.choose_series(scope)? else {
             return Ok(None);
@@ -238,7 +238,8 @@ impl Restore<'_> {
         Ok(Some((ledger, series.full.name.series)))
     }
 
-    /// Returns the backup series to restore from and the last height to restore, or `None` if there is no backup.
+    /// Returns the backup series (a full backup and its increments) to restore from and the last height to restore, or
+    /// `None` if there is no backup.
     fn choose_series(&self, scope: Scope) -> anyhow::Result<Option<(Series<'_>, u64)>> {
         let mut all = self.archive.list()?.into_iter().rev().map(|(number, numbers)| {
             let series = Series::open(self.archive, number, &numbers)?;
@@ -264,8 +265,8 @@ impl Restore<'_> {
         Ok(Some((older.map_or(newest, |(series, _)| series), last)))
     }
 
-    /// Checks that the newest backup series reaches the height `last`, and that no backup needed at its end is damaged
-    /// or missing.
+    /// Checks that the newest backup series (a full backup and its increments) reaches the height `last`, and that no
+    /// backup needed at its end is damaged or missing.
     fn require_height(&self, series: &mut Series<'_>, last: u64) -> anyhow::Result<()> {
         let end = *series.heights().end();
         if last < end || self.height == Some(end) {

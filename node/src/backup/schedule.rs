@@ -206,7 +206,8 @@ impl Worker {
     }
 }
 
-/// Returns the height of the last backup that this node has written to its present target, if its disk still says so.
+/// Returns the height of the last backup that this node wrote to the currently configured backup location, according to
+/// its local status file, or `None` if the file records none.
 pub(crate) fn last_written(folder: &Path, config: &althing_types::backup::BackupConfig) -> Option<u64> {
     let record = read_record(folder).filter(|it| it.place == [config.endpoint.as_str(), config.target.as_str()])?;
     Some(record.status.last_good?.height)

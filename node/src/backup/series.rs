@@ -29,7 +29,7 @@ pub(crate) struct Series<'a> {
 
 impl<'a> Series<'a> {
     /// Reads the indexes of a backup series, stopping at the first unusable incremental backup. `numbers` lists the
-    /// series' backups in the target.
+    /// series' backups in the backup storage.
     pub(crate) fn open(archive: &'a Archive, series: u64, numbers: &[u64]) -> anyhow::Result<Self> {
         let name = |number| Name { series, number };
         let full = archive

@@ -44,7 +44,8 @@ enum Next {
     Full,
     /// The ledger is behind the newest backup. No backup is taken, because it would displace more complete ones.
     Behind,
-    /// The ledger has a different block, with this hash, at the newest backup's height, and no recovery explains that.
+    /// The ledger has a different block, with this hash, at the newest backup's height, and no quorum-recovery document
+    /// explains that.
     Diverged(B256),
 }
 
@@ -68,7 +69,7 @@ fn next(newest: &Index, present: Present) -> Next {
     }
 }
 
-/// A backup was refused because the ledger does not have the newest block in the target.
+/// A backup was refused because the ledger does not have the newest block in the backup storage.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MissingBlock {
     #[error(
@@ -89,7 +90,7 @@ pub(super) enum MissingBlock {
 }
 
 impl MissingBlock {
-    /// Returns the height of the newest block in the target.
+    /// Returns the height of the newest block in the backup storage.
     pub(super) const fn height(&self) -> u64 {
         match self {
             Self::Behind { height, .. } | Self::Diverged { height, .. } => *height,
@@ -192,8 +193,8 @@ impl Backup<'_> {
         }
     }
 
-    /// Returns the backup series to keep: the newest `keep` readable ones, and any with blocks that the chain has
-    /// abandoned, since no ledger has those any more.
+    /// Returns the backup series (each a full backup and its increments) to keep: the newest `keep` readable ones, and
+    /// any with blocks that the chain has abandoned, since no ledger has those any more.
     fn kept(&self, listing: &Listing) -> anyhow::Result<Vec<u64>> {
         let head = self.ledger.head();
         let mut wanted = self.config.keep;
@@ -330,11 +331,12 @@ struct Parts<'a> {
     archive: &'a Archive,
     source: &'a StoredLedger,
     index: &'a mut Index,
-    /// The encoded elements of the next part.
+    /// The encoded elements of the backup's next data object (part).
     elements: Vec<u8>,
-    /// Measures the processor time used since the last part was written, for throttling.
+    /// Measures the processor time used since the backup's last data object was written, for throttling.
     cpu: CpuTimer,
-    /// The ledger's height when the last part was written. The backup is throttled only if it has grown since.
+    /// The ledger's height when the backup's last data object was written. The backup is throttled only if it has grown
+    /// since.
     seen_height: u64,
 }
 
@@ -380,7 +382,8 @@ impl Parts<'_> {
         self.flush()
     }
 
-    /// Runs `fill`, writes out the last partial part, and returns the range of part numbers that were added.
+    /// Runs `fill`, writes out the backup's last, partly filled data object (part), and returns the range of part
+    /// numbers that were added.
     fn section(&mut self, fill: impl FnOnce(&mut Self) -> Result<(), JoinError>) -> Result<Range<u64>, JoinError> {
         let first = self.index.parts;
         fill(self)?;

@@ -162,7 +162,8 @@ impl Group {
     }
 
     /// Checks that the group can serve clients: it is running, in sync and connected to a quorum (spec/ledger.md 8). A
-    /// sealer without a vote log must also have learned whether the group is new. The error gives the reason.
+    /// sealer without a vote log must also have learned from its peers whether the group is new, or whether it may have
+    /// voted before. The error gives the reason.
     pub fn serves(&self) -> anyhow::Result<()> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),

@@ -139,8 +139,8 @@ impl Group {
 
 /// Returns why a running group cannot serve clients, as text to follow "group N", or `None` if it can.
 ///
-/// A sealer without a vote log is not ready until it knows whether the group is new, because the others could start
-/// without it.
+/// A sealer without a vote log is not ready until it knows whether the group is new, because if the others began
+/// without it, it could no longer rule out having lost votes.
 pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
     if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
         let is_offered = sync.peers.iter().any(|(_, status)| status.has_block(height + 1));
@@ -210,7 +210,8 @@ fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)])
         .collect()
 }
 
-/// Returns an explanation if this sealer abstains from voting, which makes it count as down (spec/ledger.md 3).
+/// Returns an explanation if this sealer casts no votes because it may have lost earlier ones, which makes it count as
+/// down (spec/ledger.md 3).
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     let through = consensus
         .abstaining_through
@@ -232,8 +233,8 @@ fn standstill(waited_ms: u64, height: u64) -> Option<String> {
         .then(|| format!("it is stalled: transactions have waited {seconds} s for block {height}"))
 }
 
-/// Returns an explanation if a quorum of sealers is connected, but so many abstain from voting that no block can be
-/// decided.
+/// Returns an explanation if a quorum of sealers is connected, but so many withhold their votes, after possibly losing
+/// earlier ones, that no block can be decided.
 fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Option<String> {
     let connected = consensus
         .sealers

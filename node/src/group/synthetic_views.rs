@@ -13,8 +13,8 @@ use althing_types::status::GroupStatus;
 use super::Group;
 
 impl Group {
-    /// Returns the numbers to report to FISCO's monitors as views: the current time for each healthy node, and
-    /// otherwise 0.
+    /// Returns the numbers to report as consensus views to FISCO's monitors, which consider a node dead unless its
+    /// height or view advances. They are the current time for each healthy node, and otherwise 0.
     pub fn synthetic_views(&self) -> SyntheticViews {
         let now_ms = self.clock().unix_ms();
         synthetic_views(self.own(), &self.status(), &self.consensus(), &self.sync(), now_ms)

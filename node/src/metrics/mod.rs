@@ -437,7 +437,7 @@ impl Metrics {
         }
     }
 
-    /// Sets the gauge that shows whether this sealer abstains from voting.
+    /// Sets the gauge that shows whether this sealer casts no votes because it may have lost earlier ones.
     pub fn abstaining(&self, abstains: bool) {
         self.families
             .abstaining

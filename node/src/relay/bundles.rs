@@ -17,19 +17,23 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-/// The size at which no more bundles are added to a response to the operator.
+/// The size at which no more bundles (agencies' signed certificates and addresses) are added to a response to the
+/// operator.
 const ANSWER_BYTES: usize = 128 << 10;
-/// The minimum interval between log entries about the operator's rejected bundles, which it resubmits at every poll.
+/// The minimum interval between log entries about rejected bundles (agencies' signed certificates and addresses) from
+/// the operator, which resubmits them at every poll.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
-/// The maximum number of rejected bundles that are logged for one call. The operator's own bundles come first.
+/// The maximum number of rejected bundles (agencies' signed certificates and addresses) that are logged for one call.
+/// The operator's own bundles come first.
 const LOGGED_MAX: usize = 8;
 
-/// The signed bundles of agencies' public facts that this node relays. They are kept only in memory; the operator and
-/// the peers supply them again after a restart.
+/// The agencies' signed bundles of certificates and addresses that this node relays. They are kept only in memory; the
+/// operator and the peers supply them again after a restart.
 #[derive(Debug)]
 pub struct Bundles {
     relay: Mutex<Relay>,
-    /// When refusals of the operator's bundles were last logged.
+    /// The time at which the node last logged that it had rejected bundles (agencies' signed certificates and
+    /// addresses) from the operator.
     logged: Mutex<Option<Instant>>,
     network: NetworkHandle,
     suite: Arc<dyn Suite>,
@@ -48,8 +52,8 @@ impl Certifier for Bundles {
 }
 
 impl Bundles {
-    /// Creates the bundle relay, and the task that passes network events and ticks to it. Spawn that task on the
-    /// clients' runtime, because peers control how much work it does.
+    /// Creates the relay for agencies' signed bundles of certificates and addresses, and the task that passes network
+    /// events and ticks to it. Spawn that task on the clients' runtime, because peers control how much work it does.
     pub(crate) fn connect(
         network: &NetworkHandle,
         suite: Arc<dyn Suite>,
@@ -64,8 +68,8 @@ impl Bundles {
         (Arc::clone(&bundles), bundles.feed(stop))
     }
 
-    /// Stores the bundles that the operator has `given`, and returns held bundles whose digests are not in `known`, up
-    /// to a size limit.
+    /// Stores the bundles (agencies' signed certificates and addresses) that the operator has `given`, and returns the
+    /// stored ones whose digests are not in `known`, up to a size limit.
     pub(crate) fn exchange(&self, given: Vec<SignedBundle>, known: &BTreeSet<B256>) -> BundleExchange {
         let refused = given.into_iter().filter_map(|it| {
             let bundle = Bundle {
@@ -161,8 +165,8 @@ impl Bundles {
         }
     }
 
-    /// Handles a peer's bundle message. A rejected bundle is only logged, because an honest peer may trust another root
-    /// certificate or have a different clock.
+    /// Handles a peer's message about bundles (agencies' signed certificates and addresses). A rejected bundle is only
+    /// logged, because an honest peer may trust another root certificate or have a different clock.
     fn receive(&self, frame: &Inbound) {
         let Some(identity) = self.network.identity_of(&frame.peer) else {
             return;

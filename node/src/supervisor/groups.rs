@@ -191,7 +191,8 @@ impl Groups {
             .try_for_each(|group| group.readiness())
     }
 
-    /// Succeeds if any group serves clients, even while abstaining, or if there are no groups. Otherwise returns the first group's error.
+    /// Succeeds if any group serves clients, even one in which this node currently may not vote, or if there are no
+    /// groups. Otherwise returns the first group's error.
     pub fn serves(&self) -> anyhow::Result<()> {
         if self.running().iter().any(|group| group.serves().is_ok()) {
             Ok(())

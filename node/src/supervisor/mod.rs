@@ -97,8 +97,9 @@ impl Supervisor {
         self.announce_groups();
     }
 
-    /// Closes a group that has halted or has joined from a snapshot, and starts it from its files and data as a restart of the node would. If a request holds its
-    /// ledger for longer than `wait_closed` waits, it counts as locked and is tried again.
+    /// Closes a group that has halted or has joined from a snapshot, and starts it from its files and data as a restart
+    /// of the node would. If a request holds its ledger for longer than `wait_closed` waits, the ledger counts as
+    /// locked and opening it is retried later.
     pub(crate) fn reopen(self: &Arc<Self>, id: GroupId) {
         let change_lock = self.change_lock();
         if let Some(group) = self.groups.get(id) {

@@ -26,8 +26,8 @@ use crate::files::NodeFiles;
 use crate::tls::rpc::{Port, RpcListenerTls, RpcTlsError, certificates, content};
 use crate::tls::secp256k1::{HandshakeKey, KeyExchange, KeyPair};
 
-/// Loads the TLS settings of the channel port. Returns `None`, which disables the port, if no files are configured for
-/// it and the node's own certificate is unsuitable, as in the SM edition.
+/// Loads the TLS settings of the channel port, which FISCO's SDKs use. Returns `None`, which disables the port, if no
+/// files are configured for it and the node's own certificate is unsuitable, as with SM cryptography.
 pub(crate) fn load(
     files: &NodeFiles,
     config: &NodeConfig,
@@ -56,7 +56,8 @@ pub(crate) fn load(
     }
 }
 
-/// Returns the paths of the channel's TLS files. Any that `config.ini` does not set default to the node's own.
+/// Returns the paths of the TLS files for the channel port, which FISCO's SDKs use. Any that `config.ini` does not set
+/// default to the node's own.
 fn names(config: &NodeConfig) -> RpcTls {
     let named = &config.rpc.channel_tls;
     let own = &config.security;

@@ -40,8 +40,8 @@ pub(crate) enum RpcTlsError {
     },
 }
 
-/// The TLS behaviour that differs between the JSON-RPC port and the channel port. The default methods are those for
-/// JSON-RPC.
+/// The TLS behaviour that differs between the JSON-RPC port and the channel port of FISCO's SDKs. The default methods
+/// are those for JSON-RPC.
 pub(crate) trait Port: std::fmt::Debug + Send + Sync {
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     fn provider(&self) -> CryptoProvider {
@@ -54,8 +54,8 @@ pub(crate) trait Port: std::fmt::Debug + Send + Sync {
         config.security.checks_issuer_on_http()
     }
 
-    /// Reads the port's alternative certificate and key, if it has any. The channel uses one for clients that support
-    /// only secp256k1.
+    /// Reads the port's alternative certificate and key, if it has any. The port for FISCO's SDKs uses one for clients
+    /// that support only secp256k1.
     fn second_pair(&self, _: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {
         Ok(None)
     }
@@ -99,8 +99,9 @@ struct ClientPolicy {
     blacklist: Blacklist,
     /// The issuer keys of this node's certificates. A client with one of these issuers belongs to this node's agency.
     own_issuers: Vec<Vec<u8>>,
-    /// The issuer chain of this node's certificates. A renewal keeps the agency's key, so a client that presents an older agency
-    /// certificate also verifies under the newer one. Removing an old chain certificate therefore ends no session.
+    /// The issuer certificates above this node's own, which are also used to verify clients. An agency keeps its key
+    /// when its certificate is renewed, so a client that presents the old certificate still verifies under the new one,
+    /// and removing an old root ends no session.
     own_chain: Vec<CertificateDer<'static>>,
     /// Whether clients with certificates from other agencies are refused (`check_cert_issuer`).
     own_agency_only: bool,
@@ -289,8 +290,8 @@ impl Shown {
     /// Builds the policy for verifying clients, which includes identifying the node's own agency.
     ///
     /// That agency is the issuer of the listener's certificate or of the peer certificate, whichever verify under
-    /// `client_ca`. In the SM edition this is the listener's certificate. If a third party issued that one, it is the
-    /// peer certificate.
+    /// `client_ca`. With SM cryptography this is the listener's certificate. If a third party issued that one, it is
+    /// the peer certificate.
     fn policy(
         &self,
         client_ca: &PemText,

@@ -38,7 +38,8 @@ pub(crate) fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     Some([&prefix[..last], &[prefix[last] + 1]].concat())
 }
 
-/// Returns the name under which a lane's owner record is stored. The names are part of the storage format.
+/// Returns the name under which the fencing token of a write stream (blocks or votes) is stored. The names are part of
+/// the storage format.
 pub(crate) const fn lane_name(lane: Lane) -> &'static str {
     match lane {
         Lane::Blocks => "blocks",
@@ -46,7 +47,7 @@ pub(crate) const fn lane_name(lane: Lane) -> &'static str {
     }
 }
 
-/// Returns an owner record's epoch and sequence number as the signed integers that both databases store.
+/// Returns a fencing token's epoch and sequence number as the signed integers that both databases store.
 pub(crate) const fn numbers(owner: &Owner) -> (i64, i64) {
     (owner.epoch.cast_signed(), owner.sequence.cast_signed())
 }

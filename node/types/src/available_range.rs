@@ -81,15 +81,15 @@ pub struct PastStatus {
     pub waits: Option<String>,
 }
 
-/// A node's checkpoints, and the members that have all historical states. `althing_status` reports it as a group's
-/// `history`.
+/// A node's checkpoints (blocks trusted to be on the group's chain), and the members that have all historical states.
+/// `althing_status` reports it as a group's `history`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct HistoryStatus {
-    /// The newest block of this node's ledger that can serve as a checkpoint. `None` at block 0, and while the node has halted, has seen a
-    /// fork, or has not reached its own checkpoint.
+    /// The newest block of this node's ledger that nodes can be given as a trusted checkpoint. `None` at block 0, and
+    /// while the node has halted, has seen a fork, or has not reached the checkpoint that it was configured with.
     pub latest_checkpoint: Option<crate::Checkpoint>,
-    /// The checkpoint in the node's `group.N.checkpoint`.
+    /// The block that the node's ledger must contain, according to its file `group.N.checkpoint`.
     pub trusted_checkpoint: Option<crate::Checkpoint>,
     /// Whether the ledger could have been forged by former sealers. This is the case if it ends below the trusted
     /// checkpoint, its head was certified by sealers other than the checkpoint's, and no peer's headers have confirmed

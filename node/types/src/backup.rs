@@ -84,8 +84,9 @@ pub struct BackupStatus {
     pub last_good: Option<GoodBackup>,
     /// Why the last backup attempt failed and how to fix it, or `None` if it did not fail.
     pub error: Option<String>,
-    /// The height of the newest block in the target, if the last attempt failed because the ledger does not have that
-    /// block. `recover` reads it, so that it does not abandon blocks that survive only in a backup.
+    /// The height of the newest backed-up block, if the last backup failed because the ledger does not have that block.
+    /// The `recover` command, which restarts a group that has lost its quorum, reads it so as not to abandon blocks
+    /// that survive only in a backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing_height: Option<u64>,
 }

@@ -33,7 +33,7 @@ pub struct Section {
 }
 
 impl Section {
-    /// Returns the hash of this section, which the block header stores in `extraData`.
+    /// Returns the hash of these additional block fields, which the Ethereum header stores in `extraData`.
     pub fn hash(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(self))
     }
@@ -111,7 +111,8 @@ impl Block {
     ///
     /// # Errors
     ///
-    /// Fails if the input is too long or malformed, or if the header's `extraData` is not the hash of the section.
+    /// Fails if the input is too long or malformed, or if the header's `extraData` is not the hash of the block's
+    /// consensus metadata (`Section`).
     pub fn decode(bytes: &[u8], hash: HashFn) -> Result<Self, DecodeError> {
         bounded("a block", bytes, BLOCK_BYTES_MAX)?;
         let mut rest = bytes;

@@ -85,8 +85,8 @@ pub struct AccessListOutcome {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Simulation {
     pub blocks: Vec<BlockPlan>,
-    /// Whether calls must satisfy the nonce, fee and work rules of real transactions. A contract may still be the
-    /// sender.
+    /// Whether calls must satisfy the rules of real transactions on nonces, fees and metered execution time. A contract
+    /// may still be the sender.
     pub validation: bool,
     /// Whether each value transfer is reported as a synthetic ERC-20 `Transfer` log.
     pub trace_transfers: bool,

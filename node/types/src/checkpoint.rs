@@ -11,7 +11,7 @@ use crate::{B256, GroupId, SealerSet};
 
 /// The minimum difference in block time, in milliseconds, before a newer checkpoint replaces one with the same sealers.
 pub const REFRESH_INTERVAL_MS: u64 = 3_600_000;
-/// The greatest number of recoveries in a checkpoint.
+/// The maximum number of recoveries (restarts of a group after it lost its quorum) that a checkpoint may list.
 const RECOVERIES_MAX: usize = 1_024;
 
 /// A block that is known to belong to a group's chain.
@@ -42,8 +42,8 @@ impl Checkpoint {
     ///
     /// # Errors
     ///
-    /// Fails if the height or the number of sealers or recoveries is out of range, or if a recovery lies above the
-    /// block.
+    /// Fails if the height, the number of sealers or the number of recoveries (restarts after a loss of quorum) is out
+    /// of range, or if a recovery lies above the checkpoint's block.
     pub fn validate(&self) -> Result<(), MalformedCheckpoint> {
         let why = if !(1..1 << 62).contains(&self.height) {
             format!("its height is {}", self.height)
@@ -57,13 +57,15 @@ impl Checkpoint {
         Err(MalformedCheckpoint(why))
     }
 
-    /// Returns whether one of `recoveries` restarted the chain below this checkpoint's block, and so abandoned it.
+    /// Returns whether one of `recoveries` (restarts after a loss of quorum) resumed the chain from an earlier block,
+    /// and so abandoned this checkpoint's block. Those in the checkpoint's own history do not count.
     pub fn is_abandoned_by(&self, recoveries: &[RecoveredHeight]) -> bool {
         abandons(recoveries, &self.recoveries, self.height)
     }
 
-    /// Returns whether this checkpoint is more recent than `other`: either it is higher on the same branch of the
-    /// chain, or a recovery has replaced the branch of `other` with its branch.
+    /// Returns whether this checkpoint is more recent than `other`. If both list the same recoveries (restarts after a
+    /// loss of quorum), the higher block wins. Otherwise the one whose list extends the other's wins, or the later
+    /// block time if the lists diverge.
     pub fn is_newer_than(&self, other: &Self) -> bool {
         if self.recoveries == other.recoveries {
             self.height > other.height
@@ -75,16 +77,17 @@ impl Checkpoint {
         }
     }
 
-    /// Returns whether `old` should be replaced by this checkpoint. The answer depends on no clock, so a group without new blocks causes
-    /// no writes.
+    /// Returns whether this checkpoint should replace the stored one, `old`. It must be newer, and differ in its
+    /// sealers, in its recoveries (restarts after a loss of quorum), or by at least `REFRESH_INTERVAL_MS` in block
+    /// time. No clock is used, so an idle group's checkpoint is not rewritten.
     pub fn replaces(&self, old: &Self) -> bool {
         let has_other_signers = self.sealers != old.sealers || self.recoveries != old.recoveries;
         self.is_newer_than(old) && (has_other_signers || self.unix_ms.abs_diff(old.unix_ms) >= REFRESH_INTERVAL_MS)
     }
 }
 
-/// Returns whether one of `recoveries` restarted the chain below the block at `height`, and so abandoned it. `branch`
-/// lists the recoveries in that block's own history, which do not count.
+/// Returns whether one of `recoveries` (restarts after a loss of quorum) resumed the chain below the block at `height`,
+/// and so abandoned it. `branch` lists the recoveries in that block's own history, which do not count.
 fn abandons(recoveries: &[RecoveredHeight], branch: &[RecoveredHeight], height: u64) -> bool {
     recoveries.iter().any(|it| it.height <= height && !branch.contains(it))
 }
@@ -100,8 +103,8 @@ pub struct CheckpointFile {
     /// The block that the node's ledger must contain, or `None` if only the genesis is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<Checkpoint>,
-    /// A height that this node is known to have reached on the checkpoint's branch, or 0 if unknown. A disk below this
-    /// height is an outdated copy, which lacks some of the node's votes.
+    /// A height that this node is known to have reached on the chain that contains the checkpoint, or 0 if unknown. A
+    /// disk whose ledger ends below it is an outdated copy, which lacks some of the node's consensus votes.
     #[serde(default)]
     pub seen_height: u64,
 }
@@ -161,7 +164,7 @@ impl CheckpointFile {
     }
 
     /// Returns the height that the node is known to have reached ([`Self::seen_height`]), or 0 if one of `recoveries`
-    /// has abandoned the block at that height.
+    /// (restarts after a loss of quorum) has abandoned the block at that height.
     pub fn seen_height_after(&self, recoveries: &[RecoveredHeight]) -> u64 {
         let branch = self.checkpoint.as_ref().map_or(&[][..], |it| &it.recoveries);
         if abandons(recoveries, branch, self.seen_height) {

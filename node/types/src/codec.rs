@@ -3,8 +3,8 @@
 /// The highest limit that a genesis may set on the bytes of transactions in a block. With its header and consensus
 /// proofs, such a block still fits into one 8 MiB network frame.
 pub const BLOCK_CONTENT_BYTES_MAX: usize = 7 * 1024 * 1024;
-/// The bytes allowed for a block's overhead: the header, the section, and up to four bytes of RLP prefix per
-/// transaction.
+/// The bytes that an encoded block may have in addition to its transactions: the Ethereum header, the consensus
+/// metadata (`Section`), and up to four bytes of RLP prefix per transaction.
 pub const BLOCK_ENVELOPE_BYTES: usize = 64 * 1024 + 4 * BLOCK_TRANSACTIONS_MAX as usize;
 /// The maximum size of an encoded block in bytes, in any group.
 pub const BLOCK_BYTES_MAX: usize = BLOCK_CONTENT_BYTES_MAX + BLOCK_ENVELOPE_BYTES;

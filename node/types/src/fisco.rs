@@ -71,8 +71,8 @@ impl FiscoRequest {
 /// FISCO uses the same value.
 pub const BLOCK_LIMIT_BLOCKS: u64 = 1_000;
 
-/// The signature of a FISCO transaction. It carries either a recovery byte or the public key; the edition's
-/// cryptographic suite decides which form is valid.
+/// The signature of a FISCO transaction. It carries either an ECDSA recovery byte or, for SM2, the public key. Only the
+/// form that matches the chain's signature algorithm is valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FiscoSignature {
     /// Either one recovery byte, 27 or 28, or the signer's 64-byte public key.
@@ -88,7 +88,7 @@ impl FiscoSignature {
         Self { v, r, s }
     }
 
-    /// Creates a signature that carries the signer's public key, as the SM edition requires.
+    /// Creates a signature that carries the signer's public key, as chains with SM2 signatures require.
     pub fn with_key(r: U256, s: U256, public_key: &[u8; 64]) -> Self {
         let v = Bytes::copy_from_slice(public_key);
         Self { v, r, s }

@@ -29,8 +29,8 @@ pub enum HaltCause {
     ProtocolVersion,
     /// The group's configuration files are invalid.
     Configuration,
-    /// The chain in the ledger or external database contradicts the trusted checkpoint or the installed recovery
-    /// document.
+    /// The chain in the ledger or external database contradicts the trusted checkpoint, or the installed document that
+    /// restarts the group after a loss of quorum.
     Checkpoint,
     /// Executing a certified block on this node gave a different result than its header states.
     Divergence,

@@ -77,6 +77,6 @@ pub use state::{Account, ChangeSet, StateError, StateReader};
 pub use steps::Steps;
 pub use transaction::{RecoveredTransaction, Transaction};
 
-/// The hash function for transactions, blocks, receipts and state: Keccak-256 in the standard edition, SM3 in the SM
-/// edition.
+/// The hash function for transactions, blocks, receipts and state: Keccak-256, or SM3 in a consortium that uses Chinese
+/// SM cryptography.
 pub type HashFn = fn(&[u8]) -> B256;

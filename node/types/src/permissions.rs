@@ -102,7 +102,8 @@ pub enum Grantee {
         name: String,
     },
     Account(Address),
-    /// An account or contract, together with all accounts on the list that it maintains.
+    /// Grants the permission to this account or contract, and to every account on the on-chain allowlist that it
+    /// administers.
     Administrator(Address),
     /// A contract that may create contracts for any signer.
     Factory(Address),
@@ -205,7 +206,8 @@ impl Grantees {
     /// The maximum number of grantees of one permission.
     pub const COUNT_MAX: usize = 128;
     /// The maximum encoded size of one permission's grantees, in bytes; `COUNT_MAX` addresses fit. The limit is low
-    /// because grantees are part of the governance state, which every vote and liveness attestation reads (ADR 0076).
+    /// because the list is part of the on-chain governance state, which is read for every governance vote and every
+    /// node's periodic proof of liveness (ADR 0076).
     pub const BYTES_MAX: usize = 3_072;
 
     /// Creates a set of grantees, ignoring duplicates.

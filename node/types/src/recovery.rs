@@ -13,16 +13,18 @@ use crate::codec::{SEALERS_MAX, bounded};
 use crate::ini_file::{IniError, IniFile, IniWriter, syntax};
 use crate::{B256, Bytes, DecodeError, GroupId, HashFn, NodeId, SealerSet};
 
-/// The format tag of a recovery document. It is part of the signed digest, so that a signature cannot be reused for
-/// another purpose.
+/// The format tag of the document that restarts a group after it lost its quorum. It is part of the signed digest, so
+/// that a signature cannot be reused for another purpose.
 const FORMAT: &str = "althing/recovery/v1";
-/// The maximum number of signatures on a recovery document, equal to the maximum number of committee seats.
+/// The maximum number of signatures on the document that restarts a group after it lost its quorum. It equals the
+/// maximum size of a governance committee.
 pub const SIGNATURES_MAX: usize = 256;
-/// The maximum size of an encoded recovery document in bytes. It has room for the most sealers and signatures allowed.
+/// The maximum encoded size in bytes of the document that restarts a group after it lost its quorum. It has room for
+/// the most sealers and signatures allowed.
 pub const RECOVERY_BYTES_MAX: usize = 64 * 1024;
 
-/// An account's unverified signature: r‖s‖v with v 0 or 1 in the standard edition, or r‖s and the public key in the SM
-/// edition. Only its length has been checked.
+/// An account's unverified signature: r‖s‖v with v 0 or 1 for secp256k1, or r‖s and the public key for SM2. Only its
+/// length has been checked.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AccountSignatureBytes(Bytes);
 
@@ -73,7 +75,7 @@ impl fmt::Debug for AccountSignatureBytes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable, Serialize, Deserialize)]
 pub struct RecoveredHeight {
     pub height: u64,
-    /// The digest of the recovery document.
+    /// The digest of the signed document that restarted the group after it lost its quorum.
     pub digest: B256,
 }
 
@@ -83,27 +85,29 @@ pub struct RecoveredHeight {
 pub struct Recovery {
     /// The genesis hash of the group.
     pub genesis: B256,
-    /// The id of the group to recover.
+    /// The id of the group to restart after its loss of quorum.
     pub group: GroupId,
     /// The height of the newest surviving block, from which the chain resumes.
     pub height: u64,
     /// The hash of the block from which the chain resumes.
     pub block: B256,
-    /// The digest of an earlier recovery from the same block that produced no block, and that this one replaces.
+    /// The digest of the quorum-recovery document that this one replaces, if any: an earlier attempt to restart from
+    /// the same block, which produced no block.
     pub replaces: Option<B256>,
-    /// The earlier recoveries in the chain up to `height`, oldest first. A node on which this document is installed
-    /// trusts them too.
+    /// The chain's earlier restarts after a loss of quorum, up to `height` and oldest first. A node on which this
+    /// document is installed trusts them too.
     pub earlier: Vec<RecoveredHeight>,
     /// The new sealers, which decide the blocks after `height`.
     pub sealers: SealerSet,
-    /// The incarnations (random identifiers) of vote logs that have lost earlier votes. Their nodes would normally
-    /// abstain, but may vote under this recovery: a log that predates the document has every vote cast under it.
+    /// The random identifiers of sealers' consensus vote logs that have lost earlier votes. Such a sealer normally
+    /// stops voting, so as not to contradict itself. Listing its log lets it vote once this document restarts the
+    /// group, which is safe because all the lost votes predate the restart.
     pub incarnations: Vec<B256>,
     /// The committee members' signatures over [`Recovery::digest`].
     pub signatures: Vec<AccountSignatureBytes>,
 }
 
-/// An error from parsing a `group.N.recovery` file.
+/// An error from parsing `group.N.recovery`, the file that restarts a group after it lost its quorum.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryError {
     /// The INI syntax, a key or a value is invalid.
@@ -148,8 +152,8 @@ struct Wire {
 }
 
 impl Recovery {
-    /// Returns the recoveries that a node accepts in its chain once this document is installed: those in `earlier`,
-    /// followed by this one.
+    /// Returns the restarts after a loss of quorum that a node accepts in its chain once this document is installed:
+    /// those in `earlier`, followed by this one.
     pub fn vouched(&self, hash: HashFn) -> Vec<RecoveredHeight> {
         let own = RecoveredHeight {
             height: self.recovered_height(),
@@ -158,8 +162,8 @@ impl Recovery {
         [&self.earlier[..], &[own]].concat()
     }
 
-    /// Returns the digest that committee members sign, which covers all fields except the signatures. It also
-    /// identifies the recovery.
+    /// Returns the digest that identifies this quorum-recovery document, and that the governance committee signs. It
+    /// covers all fields except the signatures.
     pub fn digest(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(SigningPayload {
             format: FORMAT,
@@ -196,7 +200,7 @@ impl Recovery {
         sealers.map(|node| Bytes::copy_from_slice(node.as_bytes())).collect()
     }
 
-    /// Encodes the recovery document as RLP, including its signatures.
+    /// Encodes the quorum-recovery document as RLP, including its signatures.
     pub fn encode(&self) -> Vec<u8> {
         let signatures = self.signatures.iter();
         alloy_rlp::encode(Wire {
@@ -212,7 +216,7 @@ impl Recovery {
         })
     }
 
-    /// Decodes a recovery document without verifying its signatures.
+    /// Decodes a quorum-recovery document without verifying its signatures.
     ///
     /// # Errors
     ///
@@ -258,11 +262,12 @@ fn ascending(sealers: Vec<NodeId>) -> Option<SealerSet> {
     is_list.then(|| SealerSet::new(sealers))
 }
 
-/// Parses the text of a `group.N.recovery`. `file_name` is used only in error messages.
+/// Parses `group.N.recovery`, the file that restarts a group after it lost its quorum. `file_name` is used only in
+/// error messages.
 ///
 /// # Errors
 ///
-/// Fails if the text is not a valid recovery document. The error names the key, what was found and what is accepted.
+/// Fails if the text is not a valid document. The error names the key, what was found and what is accepted.
 pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryError> {
     let rule = |key, found: String, accepted: &str| RecoveryError::Rule {
         file: file_name.to_owned(),
@@ -340,7 +345,8 @@ fn read_signature(text: &str) -> Option<AccountSignatureBytes> {
     AccountSignatureBytes::try_from(&bytes[..]).ok()
 }
 
-/// Writes a `group.N.recovery` that [`parse_recovery`] reads back to the same value.
+/// Writes a quorum-recovery document as the text of `group.N.recovery`, which [`parse_recovery`] reads back to the same
+/// value.
 pub fn render_recovery(recovery: &Recovery) -> String {
     let mut ini = IniWriter::default();
     ini.section("recovery")

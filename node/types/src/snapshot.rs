@@ -83,8 +83,8 @@ impl Snapshots {
         (base > 0 && head - base < self.delay()).then_some(base)
     }
 
-    /// Returns the oldest block that a node needs along with the snapshot at height `base`. Replay protection for FISCO
-    /// transactions requires the `randomid` values from that block on.
+    /// Returns the oldest block that a node needs along with the state snapshot at height `base`. FISCO transactions
+    /// from that block on may not have expired yet, so the node must know them to reject replays.
     pub fn first_block(base: u64) -> u64 {
         base.saturating_sub(BLOCK_LIMIT_BLOCKS) + 1
     }

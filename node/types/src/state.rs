@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::{Address, B256, Bytes, U256};
 
-/// The code hash of an account without code. It is the Keccak-256 of the empty string, even in the SM edition.
+/// The code hash of an account without code. It is the Keccak-256 of the empty string, even on a chain that hashes with
+/// SM3.
 pub const EMPTY_CODE_HASH: B256 = alloy_primitives::KECCAK256_EMPTY;
 
 /// An account as the state holds it. System contracts keep their tables in the storage of their own account.
@@ -48,8 +49,8 @@ pub struct ChangeSet {
     pub accounts: BTreeMap<Address, Option<Account>>,
     /// The new value of each changed storage slot, by address and slot. Zero deletes the slot.
     pub storage: BTreeMap<(Address, U256), U256>,
-    /// New contract code by hash, and the system contracts' byte strings whose hashes were written to storage (ADR
-    /// 0064).
+    /// The new entries of the code table, by hash: contract code, and byte strings that system contracts keep there and
+    /// refer to by a hash in their storage (ADR 0064).
     pub code: BTreeMap<B256, Bytes>,
 }
 

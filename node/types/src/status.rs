@@ -42,7 +42,8 @@ pub struct NodeStatus {
     pub encryption: Option<EncryptionStatus>,
 }
 
-/// The certificates of a node and of its peers. They show how far a rollover of the chain certificate has progressed.
+/// The certificates of a node and of its peers. They show how far a rollover of the consortium's root certificate has
+/// progressed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TlsStatus {
@@ -56,10 +57,11 @@ pub struct TlsStatus {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct CertificateStatus {
-    /// The SHA-256 of the trusted chain certificates, in ascending byte order, each preceded by its length (4 bytes,
-    /// big-endian).
+    /// The SHA-256 of the root certificates that the node trusts, in ascending byte order, each preceded by its length
+    /// (4 bytes, big-endian).
     pub trust: B256,
-    /// The SHA-256 of the certificate (DER) that issued the node's certificate, or `None` if a chain certificate did.
+    /// The SHA-256 of the certificate (DER) that issued the node's certificate, or `None` if a root certificate of the
+    /// consortium did.
     pub issuer: Option<B256>,
     /// The time at which the node's certificate expires, in seconds since 1970, or 0 if it is not known.
     pub not_after: u64,
@@ -87,7 +89,9 @@ pub struct GroupStatus {
     pub sealers: Vec<NodeId>,
     /// The role that the node's own ledger gives it.
     pub role: Option<GroupRole>,
-    /// Whether the node has the newest block that it knows of and, if it is a sealer, votes.
+    /// Whether the node is caught up: it has reached its trusted checkpoint block, if any, and is at most one block
+    /// behind the highest that it knows of. Always false while the group has halted on this node, or while the node is
+    /// a sealer that withholds its votes because it may have lost earlier ones.
     pub in_sync: bool,
     /// The reason why the node is not ready, for people to read.
     pub not_ready: Option<String>,
@@ -97,14 +101,16 @@ pub struct GroupStatus {
     pub forked_at: Option<u64>,
     /// Whether transactions have waited half a minute for the next block.
     pub stalled: bool,
-    /// The random identifier of the node's vote log, reported while the node abstains from voting. A recovery document
-    /// can list it to let the node vote again.
+    /// The random identifier of the node's consensus vote log, reported while the node does not vote because it may
+    /// have lost earlier votes. The document that restarts a group after a loss of quorum can list it to let the node
+    /// vote again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incarnation: Option<B256>,
     /// The oldest data that the node has, or `None` if its ledger is complete and has no retention limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub past: Option<PastStatus>,
-    /// The node's checkpoints, and the members that have all old states.
+    /// The node's checkpoints (blocks trusted to be on the group's chain), and the members that have the state of every
+    /// past block.
     pub history: HistoryStatus,
     /// The sealers that the node sees connected and in sync, which may include itself.
     pub live: BTreeSet<NodeId>,

@@ -3,7 +3,8 @@
 
 /// Returns the first `chars_max` characters of `text`.
 ///
-/// Governance uses this for the reasons of its refusals, which must be the same on all nodes, so the result must not change.
+/// This behaviour must never change: it shortens the error messages of rejected governance transactions, which must be
+/// the same on all nodes.
 pub fn shortened(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max).collect()
 }

@@ -17,7 +17,7 @@ use crate::names;
 /// a pod needs comes before its StatefulSet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum ChildKind {
-    /// The service account that a node's or agent's pod runs as.
+    /// The service account that the pod of a node or bridge agent (relayer) runs as.
     ServiceAccount,
     /// A stable network address for a node or a group.
     Service,
@@ -26,7 +26,7 @@ pub enum ChildKind {
     Secret,
     /// A ConfigMap with configuration files, or with a record such as a group's genesis.
     ConfigMap,
-    /// The claim for a node's data volume.
+    /// The PersistentVolumeClaim for a node's data volume.
     PersistentVolumeClaim,
     /// Restricts the traffic to a node.
     NetworkPolicy,

@@ -37,8 +37,8 @@ pub(crate) fn weight(value: &Value) -> usize {
     }
 }
 
-/// Returns the hash of a JSON value, to be kept for later comparison instead of a copy. The memory budget does not
-/// cover copies that outlive a round of reconciliation.
+/// Returns the hash of a JSON value, to be kept for later comparison instead of a copy. Long-lived copies would use
+/// memory that a namespace's memory budget does not count.
 pub(crate) fn digest(value: &Value) -> B256 {
     keccak256(value.to_string())
 }

@@ -109,11 +109,12 @@ pub const NODE_CERTIFICATE_FILE: &str = "node.crt";
 pub const REQUEST_FILE: &str = "tls.csr";
 /// The entry of a genesis ConfigMap that holds the canonical genesis document.
 pub const GENESIS_FILE: &str = "genesis.json";
-/// The ConfigMap entry that holds the attestations which an agency or the registrar has signed.
+/// The ConfigMap entry that holds the signatures of an agency, or of the consortium's root CA, over the public data
+/// that it shares.
 pub const ATTESTATIONS_FILE: &str = "attestations.json";
 /// The ConfigMap entry that holds a manifest's last accepted spec.
 pub const SPEC_FILE: &str = "spec.json";
-/// The ConfigMap entry that holds an agency's gossiped bundle of public facts.
+/// The ConfigMap entry that holds an agency's signed bundle of certificates and addresses, which nodes gossip.
 pub const BUNDLE_FILE: &str = "bundle.json";
 /// The suffix of the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
@@ -122,8 +123,8 @@ pub const DATA_SUFFIX: &str = "-data";
 /// The suffix of the name of a group's genesis ConfigMap.
 pub const GENESIS_SUFFIX: &str = "-genesis";
 
-/// Returns the name of the ConfigMap with the attestations that `signer` has signed. Returns `None` unless `signer` is
-/// the CA of an agency or of the consortium.
+/// Returns the name of the ConfigMap with the signatures of `signer` over public data for other agencies. Returns
+/// `None` unless `signer` is the CA of an agency or of the consortium.
 pub fn attestations(signer: &Identity) -> Option<String> {
     match signer {
         Identity::AgencyCa(name) => Some(format!("{name}-attestations")),
@@ -139,7 +140,7 @@ pub fn accepted(object: &ObjectRef) -> String {
     format!("{}.{}.accepted", object.kind().to_ascii_lowercase(), object.name())
 }
 
-/// Returns the name of the ConfigMap with an agency's gossiped bundle of public facts.
+/// Returns the name of the ConfigMap with an agency's signed bundle of certificates and addresses, which nodes gossip.
 pub fn bundle(agency: &AgencyName) -> String {
     format!("agency.{agency}.bundle")
 }
@@ -212,7 +213,7 @@ pub fn genesis(group: &GroupName) -> String {
     format!("{group}{GENESIS_SUFFIX}")
 }
 
-/// Returns the name of the Secret with an identity's private key. A user-provided chain key is instead in the Secret
+/// Returns the name of the Secret with an identity's private key. A user-provided root CA key is instead in the Secret
 /// that `spec.registrar.secretName` names.
 pub fn key_secret(identity: &Identity) -> String {
     match identity {
@@ -229,8 +230,8 @@ pub fn key_secret(identity: &Identity) -> String {
     }
 }
 
-/// Returns the entry of an identity's key Secret that holds the private key. The SDK's Secret is mounted as the SDK's
-/// folder, so it uses the file name that the SDK expects.
+/// Returns the entry of an identity's key Secret that holds the private key. Applications mount their Secret as the
+/// client SDK's configuration folder, so that Secret uses the file name that the SDK expects.
 pub const fn key_file(identity: &Identity) -> &'static str {
     match identity {
         Identity::Sdk(_) => sdk::KEY,
@@ -238,8 +239,8 @@ pub const fn key_file(identity: &Identity) -> &'static str {
     }
 }
 
-/// Returns the suffix for the Secret names of a numbered chain key: nothing for the first key, `.2` for the second, and
-/// so on. It causes no collisions, because manifest names contain no dots.
+/// Returns the suffix for the Secret names of one of a consortium's numbered root CA keys: nothing for the first key,
+/// `.2` for the second, and so on. It causes no collisions, because manifest names contain no dots.
 fn chain_key_suffix(key: &ChainKeyName) -> String {
     match key.number() {
         1 => String::new(),
@@ -271,8 +272,8 @@ pub const fn certificate_file(identity: &Identity) -> &'static str {
     }
 }
 
-/// The file names under which a node's pod mounts the certificate and key of one identity. They depend on the
-/// cryptographic edition, whereas the entries of the Secrets do not.
+/// The file names under which a node's pod mounts one certificate and its key. They depend on the consortium's
+/// cryptography (standard or SM), whereas the entry names in the Secrets do not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MountedIdentity {
     pub identity: Identity,
@@ -283,8 +284,8 @@ pub struct MountedIdentity {
 }
 
 impl MountedIdentity {
-    /// Returns the identities that a node's pod mounts: the node's own, that of its RPC listener if it has a separate
-    /// one, and that of its channel port.
+    /// Returns the pairs of key and certificate that a node's pod mounts: the node's main pair, that of its RPC
+    /// listener if it has a separate one, and that of its channel port (for FISCO's SDKs).
     pub fn of_node(manifests: &NamespaceManifests, node: &NodeName) -> Vec<Self> {
         let agency = manifests.nodes.get(node).map(|object| &object.spec.agency);
         let edition = agency.and_then(|agency| manifests.edition_of_agency(agency));

@@ -11,10 +11,11 @@ use crate::lower::admitted_operator;
 /// The name of the ConfigMap that assigns a namespace to an operator. The dot prevents collisions with objects that are
 /// named after manifests.
 pub const NAME: &str = "althing.operator";
-/// The entry of the claim ConfigMap that holds the namespace in which the responsible operator runs.
+/// The entry that names the responsible operator, by the namespace that it runs in, in the ConfigMap that assigns a
+/// namespace to an operator.
 pub const KEY: &str = "namespace";
-/// The entry of the claim ConfigMap that explains why the namespace is not reconciled. Statuses cannot report this,
-/// because they are computed from a plan.
+/// The entry of the ConfigMap `althing.operator` that explains why its namespace is not reconciled. The manifests'
+/// statuses cannot report this, because only a reconciliation computes them.
 pub const REFUSAL: &str = "refusal";
 pub(crate) const KIND: Kind = Kind::Child(ChildKind::ConfigMap);
 
@@ -33,8 +34,8 @@ pub(crate) fn render(consortium: &ChildBuilder<'_>, holder: &str) -> Child {
     consortium.child(ChildKind::ConfigMap, NAME.to_owned(), Retention::Unowned, content)
 }
 
-/// Returns the namespace's claim ConfigMap from the cache. `None` does not prove that it is absent, because one that a
-/// user created without labels is not watched.
+/// Returns, from the cache, the ConfigMap that assigns the namespace to an operator. `None` does not prove that it is
+/// absent, because one that a user created without labels is not watched.
 pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
     match &objects.get(&(KIND, NAME.to_owned()))?.item {
         Item::Child(_, text, _) => text.parse().ok(),
@@ -42,8 +43,9 @@ pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
     }
 }
 
-/// Returns the operator namespace that a claim ConfigMap names. The value is untrusted and gets logged, so it is
-/// truncated to 64 characters, one more than a valid name can have.
+/// Returns the namespace in which the responsible operator runs, from the ConfigMap `claim` that assigns a namespace to
+/// it. The value is untrusted and gets logged, so it is truncated to 64 characters, one more than a valid name can
+/// have.
 pub(crate) fn holder(claim: &Value) -> String {
     claim["data"][KEY]
         .as_str()
@@ -54,8 +56,9 @@ pub(crate) fn holder(claim: &Value) -> String {
         .collect()
 }
 
-/// Returns the namespace of the operator that last wrote here, as the first NetworkPolicy of a node shows it. That
-/// operator counts as responsible while the claim ConfigMap cannot be created.
+/// Returns the namespace of the operator that last wrote these objects. It is read from the first NetworkPolicy that
+/// admits an operator's pods. That operator counts as responsible while the ConfigMap that would assign the namespace
+/// to an operator cannot be created.
 pub(crate) fn last_writer(objects: &NamespaceObjects) -> Option<String> {
     objects.values().find_map(|entry| match &entry.item {
         Item::Child(ChildKind::NetworkPolicy, text, _) => admitted_operator(&text.parse().ok()?),

@@ -27,8 +27,8 @@ struct QueueState {
     paused: HashSet<String>,
     /// Namespaces whose last reconciliation was slow.
     slow: HashSet<String>,
-    /// The maximum number of slow namespaces that are reconciled at once, or `None` for no limit. The driver has one
-    /// more slot, which stays available for fast namespaces.
+    /// The maximum number of namespaces whose last reconciliation was slow that are reconciled at once, or `None` for
+    /// no limit. The control loop can run one more reconciliation than this, so fast namespaces always have room.
     slow_max: Option<usize>,
 }
 

@@ -63,8 +63,8 @@ fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<Strin
     }
 }
 
-/// Returns this namespace's agents in a Bridge's status, each with its account. This includes agents whose signer was
-/// removed from the spec and is still leaving.
+/// Returns this namespace's bridge agents (relayers) in a Bridge's status, each with its account. This includes those
+/// whose agency was removed from `spec.signers` but not yet from the bridge's contracts.
 fn agents_in_status<'a>(
     manifests: &'a NamespaceManifests,
     bridge: &'a BridgeName,
@@ -114,8 +114,8 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
 /// The contents of a certificate Secret, as text by file name.
 pub type PublicFiles = BTreeMap<String, String>;
 
-/// The digests of the public files in an agency's SDK Secret, by file name. Storing digests keeps the cache small,
-/// whatever the Secret contains.
+/// The digests of the configuration and certificate files in the Secret for an agency's applications, by file name.
+/// Storing digests keeps the cache small, whatever the Secret contains.
 pub type SdkDigests = BTreeMap<&'static str, FileDigest>;
 
 /// The public contents of one namespace's Secrets.
@@ -125,7 +125,8 @@ pub struct SecretContents {
     pub keys: BTreeMap<Identity, KeyState>,
     /// The files of each certificate Secret, by the Secret's name.
     pub public: BTreeMap<String, Arc<PublicFiles>>,
-    /// The digests of the public files in each agency's SDK Secret. Immutable Secrets are omitted.
+    /// The digests of the configuration and certificate files in the Secret for each agency's applications. Immutable
+    /// Secrets are omitted.
     pub sdk_files: BTreeMap<Identity, SdkDigests>,
     /// The certificate in each user-provided key Secret, in PEM.
     pub provided_certificate: BTreeMap<Identity, String>,
@@ -143,8 +144,8 @@ pub fn texts(secret: &Secret) -> PublicFiles {
     data.filter_map(text).collect()
 }
 
-/// Returns the digests of the public files in an agency's SDK Secret. Returns `None` if `identity` is not an SDK
-/// identity, or if the Secret is immutable.
+/// Returns the digests of the configuration and certificate files in the Secret for an agency's applications. Returns
+/// `None` if `identity` is not `Identity::Sdk`, or if the Secret is immutable.
 pub(crate) fn sdk_digests(identity: &Identity, secret: &Secret) -> Option<SdkDigests> {
     let digest = |file| {
         let bytes = secret.data.as_ref()?.get(file)?;

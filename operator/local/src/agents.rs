@@ -27,9 +27,9 @@ const OUTPUT_FILE: &str = "log/output.log";
 #[derive(Clone, Debug)]
 pub struct LocalAgent {
     pub name: AgentName,
-    /// The agent's process id, or `None` if it is not running.
+    /// The process id of the bridge agent (relayer), or `None` if it is not running.
     pub pid: Option<u32>,
-    /// The loopback port on which the agent serves its status and metrics.
+    /// The loopback port on which the bridge agent (relayer) serves its status and metrics.
     pub port: u16,
     /// The file that captures standard output and error.
     pub output: PathBuf,
@@ -38,9 +38,9 @@ pub struct LocalAgent {
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Record {
     port: u16,
-    /// The agent's process, or `None` if it has not been spawned yet or could not be.
+    /// The process of the bridge agent (relayer), or `None` if it has not been spawned yet or could not be.
     id: Option<ProcessId>,
-    /// The reason why the agent could not be started, if it could not.
+    /// The reason why the bridge agent (relayer) could not be started, if it could not.
     failure: Option<String>,
     /// The SHA-256 digest of the executable that was started, in hex.
     program: Option<String>,
@@ -234,8 +234,9 @@ impl Supervisor {
     }
 }
 
-/// Reads the process record in a bridge agent's folder. An unreadable file gives an empty record, which means only that
-/// a process may be running there, because it must not keep nodes from being planned.
+/// Reads the process record (pid file) in the folder of a bridge agent, or returns `None` if there is none. An
+/// unreadable file gives an empty record instead of an error, so that it does not keep the nodes from being managed.
+/// The process can still be found by its working directory.
 fn read_record(folder: &Path) -> Option<Record> {
     durable::read_json(&folder.join(RECORD_FILE)).unwrap_or_else(|_| Some(Record::default()))
 }

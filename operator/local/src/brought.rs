@@ -9,8 +9,8 @@ use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 
-/// Copies user-supplied keys from Secrets into the state directory. The registrar's key and certificate are replaced
-/// whenever they differ. Any other key is written once, and a different one is an error.
+/// Copies user-supplied keys from Secrets into the state directory. The key and certificate of the consortium's root CA
+/// are replaced whenever they differ. Any other key is written once, and a different one is an error.
 pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManifests) -> Result<(), LocalError> {
     let namespace = &manifests.namespace;
     for (identity, name) in key_secrets(manifests) {

@@ -1,4 +1,5 @@
-//! Creates certificates, signing requests and attestations with the private keys in the state directory.
+//! Creates certificates, signing requests and attestations (signatures over public data for other agencies) with the
+//! private keys in the state directory.
 
 use super::apply::private_key;
 use super::{Layout, LocalError, durable, keys};
@@ -29,7 +30,8 @@ pub(super) fn request(layout: &Layout, namespace: &Namespace, order: &RequestOrd
     pki_request::make(order, &key).map_err(|error| failed(&what, error))
 }
 
-/// Signs the statements in `order` with the signer's stored key, and returns all that key's attestations as JSON.
+/// Signs the public data in `order` for other agencies with the signer's stored key. Returns the record of all such
+/// signatures by that key, as JSON.
 pub(super) fn attest(layout: &Layout, namespace: &Namespace, order: &AttestationOrder) -> Result<String, LocalError> {
     let what = format!("attest for {}", order.signer);
     let key = key(layout, namespace, &order.signer)?;

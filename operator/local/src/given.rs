@@ -76,7 +76,8 @@ pub(super) fn write(layout: &Layout, all: &Manifests, plan: &NamespacePlan) -> R
 
 /// Updates the files of Secrets that share one folder below `home`, and returns whether any file has changed.
 ///
-/// If one of the Secrets cannot be used, all files stay as they are. That happens while an earlier spec is in force whose Secret is gone.
+/// If one of the Secrets cannot be used, all files stay as they are. That happens when an invalid manifest falls back
+/// on its last accepted spec, and that spec names a Secret that is gone.
 pub(super) fn write_files(
     home: &Path,
     all: &Manifests,

@@ -166,12 +166,14 @@ impl Layout {
         self.processes(namespace).join(format!("{node}.json"))
     }
 
-    /// Returns the path of the file with each object's last accepted spec.
+    /// Returns the path of the file with each manifest's last accepted spec, which stays in effect while the manifest
+    /// is invalid.
     pub fn accepted(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("accepted.json")
     }
 
-    /// Returns the path of the file with each agency's newest gossiped bundle.
+    /// Returns the path of the file with each agency's newest signed bundle of certificates and addresses, which nodes
+    /// gossip.
     pub fn bundles(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("bundles.json")
     }

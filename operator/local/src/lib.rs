@@ -137,7 +137,8 @@ pub struct LocalReports {
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The status of each running node.
     pub nodes: BTreeMap<NodeName, NodeStatus>,
-    /// The gossiped bundles that the nodes hold and that are not yet stored in the state directory.
+    /// The agencies' signed bundles of certificates and addresses that the nodes have received by gossip and that are
+    /// not yet stored in the state directory.
     pub received: althing_operator::bundle_gossip::Received,
 }
 
@@ -205,7 +206,8 @@ impl LocalEdge {
         self.canary_period
     }
 
-    /// Stores node reports for the next observation, because this edge makes no RPC calls itself.
+    /// Stores the data that the caller has fetched from running nodes, as input for the next plan. `LocalEdge` makes no
+    /// RPC calls itself.
     pub fn set_reports(&mut self, namespace: &Namespace, reports: LocalReports) {
         self.reports.insert(namespace.clone(), reports);
     }

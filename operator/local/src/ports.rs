@@ -35,8 +35,8 @@ pub(super) type PortRequests = BTreeMap<(Namespace, NodeName), PortRequest>;
 impl PortAllocation {
     /// Gives each new node the lowest offset from the base ports at which its ports are unallocated.
     ///
-    /// With `--port-offset`, ports for which `is_in_use` is true are skipped too, because one state directory's RPC
-    /// ports can be another's metrics ports.
+    /// If `--port-offset` has shifted the base ports, ports for which `is_in_use` is true are skipped too. The shifted
+    /// RPC ports could otherwise collide with the metrics ports of nodes that run from another state directory.
     pub(super) fn allocate(
         &mut self,
         requests: &PortRequests,

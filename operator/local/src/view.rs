@@ -128,8 +128,8 @@ impl LocalView {
         })
     }
 
-    /// Returns each agency's gossiped bundle as `althing up` last stored it: the JSON text of an
-    /// [`althing_operator::bundle_gossip::Record`].
+    /// Returns each agency's signed, gossiped bundle of certificates and addresses as `althing up` last stored it: the
+    /// JSON text of an [`althing_operator::bundle_gossip::Record`].
     pub fn bundles(&self, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
         super::observe::bundles(self.layout(), namespace)
     }

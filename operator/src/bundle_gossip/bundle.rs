@@ -12,13 +12,13 @@ use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::pki::signature;
 use crate::plan::PublicKey;
 
-/// The domain separator of bundle signatures, which distinguishes a bundle from anything else that an agency's key
-/// signs.
+/// The domain separator of bundle signatures, which distinguishes a bundle of public agency data from anything else
+/// that an agency's key signs.
 const DOMAIN: &[u8] = b"althing/bundle/v1";
 /// The maximum size of a bundle's certificate and body together, in bytes. Nodes enforce the same limit.
 pub const BUNDLE_BYTES_MAX: usize = 128 << 10;
 
-/// An agency's public facts with its signature, as sent in the RPC method `althing_exchangeBundles`.
+/// An agency's public data with its signature, as sent in the RPC method `althing_exchangeBundles`.
 ///
 /// The strings are hex-encoded. The limits on JSON input count brackets even inside strings, and another agency
 /// controls the contents of these strings.
@@ -32,27 +32,27 @@ pub struct SignedBundle {
     /// The bundle's [`Contents`], serialised as JSON.
     #[serde(with = "hex_text")]
     pub body: String,
-    /// The agency's signature over the bundle: `r` followed by `s`.
+    /// The agency's signature over the bundle of public data: `r` followed by `s`.
     pub signature: B512,
 }
 
-/// The public facts about an agency and its nodes that a gossiped bundle carries. Each object has its own attestation,
+/// The public data about an agency and its nodes that a gossiped bundle carries. Each object has its own attestation,
 /// as in an exported bundle file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Contents {
     pub consortium: ConsortiumName,
     pub agency: AgencyName,
-    /// The agency's public facts. Genesis documents are omitted, because every node of the consortium receives the
+    /// The agency's public data. Genesis documents are omitted, because every node of the consortium receives the
     /// bundle.
     pub facts: ExternalAgency,
     pub nodes: BTreeMap<NodeName, ExternalNode>,
-    /// The current certificates that the registrar has issued to admitted agencies, in PEM. Only bundles from the
-    /// registrar's namespace have them.
+    /// The current certificates that the consortium's root CA has issued to admitted agencies, in PEM. Empty unless the
+    /// sending agency's namespace runs that CA.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub issued: BTreeMap<AgencyName, String>,
 }
 
-/// Why the contents of a signed bundle cannot be used.
+/// Why the contents of a signed bundle of public agency data cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum BundleError {
     #[error("it has {bytes} bytes; at most {BUNDLE_BYTES_MAX} are accepted")]
@@ -80,13 +80,13 @@ impl SignedBundle {
         .concat()
     }
 
-    /// Returns the Keccak-256 hash of the signed bytes, by which nodes identify the bundle.
+    /// Returns the Keccak-256 hash of the signed bytes, by which nodes identify the bundle of public agency data.
     pub fn digest(&self) -> B256 {
         keccak256(self.signed())
     }
 
-    /// Returns the sequence number and digest. Of two bundles from one agency, nodes keep the one with the greater
-    /// pair.
+    /// Returns the sequence number and digest. Of two versions of one agency's signed public data, nodes keep the one
+    /// with the greater pair.
     pub fn version(&self) -> (u64, B256) {
         (self.sequence, self.digest())
     }
@@ -96,7 +96,7 @@ impl SignedBundle {
         self.certificate.len() + self.body.len()
     }
 
-    /// Verifies that `key` has signed the bundle, and parses its contents.
+    /// Verifies that `key` has signed the bundle of public agency data, and parses its contents.
     pub fn open(&self, key: &PublicKey) -> Result<Contents, BundleError> {
         if self.bytes() > BUNDLE_BYTES_MAX {
             return Err(BundleError::TooLarge { bytes: self.bytes() });

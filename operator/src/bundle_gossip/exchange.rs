@@ -17,11 +17,12 @@ use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
 use crate::status::ObjectRef;
 
-/// The maximum number of unverified bundles that the operator keeps in memory. It equals the number that a node can
-/// hold.
+/// The maximum number of unverified bundles of public agency data that the operator keeps in memory. It equals the
+/// number that a node can hold.
 const RECEIVED_MAX: usize = 128;
 
-/// Bundles fetched from nodes that the operator has not stored, by digest. They are unverified.
+/// Signed bundles of agencies' certificates and addresses that the operator has fetched from nodes but has neither
+/// verified nor stored, by digest.
 pub type Received = BTreeMap<B256, Arc<SignedBundle>>;
 
 /// A node's JSON-RPC response to `althing_exchangeBundles`.
@@ -39,10 +40,10 @@ struct Held {
 }
 
 impl Answer {
-    /// Returns the node's reasons for refusing bundles sent by [`Exchange::hand_over`].
+    /// Returns the node's reasons for refusing the bundles of public agency data sent by [`Exchange::hand_over`].
     ///
-    /// The list is empty if the node's `first` response in this poll brought new bundles. The stored bundles that those
-    /// replace are then refused as outdated, which needs no attention.
+    /// The list is empty if the node's `first` response in this poll contained bundles that the operator did not know.
+    /// The node may then have refused the operator's copies merely because it has newer ones.
     pub fn refusals(self, first: &Self) -> Vec<String> {
         if first.result.bundles.is_empty() {
             self.result.refusals
@@ -52,19 +53,20 @@ impl Answer {
     }
 }
 
-/// One exchange of bundles between the operator and a namespace's nodes. It holds the bundles known at the start of the
-/// poll.
+/// One exchange of bundles of public agency data between the operator and a namespace's nodes. It holds the bundles
+/// known at the start of the poll.
 #[derive(Debug)]
 pub struct Exchange<'a> {
     manifests: &'a NamespaceManifests,
-    /// The stored records that contain a bundle, each with the bundle's digest. Local agencies come first.
+    /// The stored records that contain an agency's signed bundle of public data, each with the bundle's digest. Local
+    /// agencies come first.
     stored: Vec<(B256, Record)>,
     before: &'a Received,
 }
 
 impl<'a> Exchange<'a> {
-    /// Prepares an exchange from the stored `records` and the bundles received in the previous poll, `before`. Returns
-    /// `None` if the namespace has no external agency, since no bundles are gossiped then.
+    /// Prepares an exchange from the stored `records` and the bundles of public agency data received in the previous
+    /// poll, `before`. Returns `None` if the namespace has no external agency, since no bundles are gossiped then.
     pub fn new(
         manifests: &'a NamespaceManifests,
         records: &BTreeMap<AgencyName, String>,
@@ -90,14 +92,15 @@ impl<'a> Exchange<'a> {
         })
     }
 
-    /// Returns the first request for each node. It lists the known digests, so that the node returns only new bundles.
+    /// Returns the first request for each node. It lists the known digests, so that the node returns only new bundles
+    /// of public agency data.
     pub fn ask(&self) -> Value {
         let known = self.stored.iter().map(|(digest, _)| digest).chain(self.before.keys());
         request(&known.collect::<Vec<_>>(), &[])
     }
 
-    /// Returns a request that sends `node` the stored bundles of its consortium that are missing from its `answer`, up
-    /// to a size limit. Returns `None` if there is nothing to send.
+    /// Returns a request that sends `node` the stored bundles (agencies' signed public data) of its consortium that are
+    /// missing from its `answer`, up to a size limit. Returns `None` if there is nothing to send.
     pub fn hand_over(&self, node: &NodeName, answer: &Answer) -> Option<Value> {
         let held = &answer.result.held;
         let mut bytes = 0;
@@ -112,8 +115,8 @@ impl<'a> Exchange<'a> {
         (!given.is_empty()).then(|| request(&held.iter().collect::<Vec<_>>(), &given))
     }
 
-    /// Returns the bundles that nodes hold and the operator has not stored, given this poll's `answers`. A bundle is
-    /// remembered as long as any node holds it, so that it is fetched only once.
+    /// Returns the bundles of public agency data that nodes hold and the operator has not stored, given this poll's
+    /// `answers`. A bundle is remembered as long as any node holds it, so that it is fetched only once.
     pub fn received(&self, answers: Vec<Answer>) -> Received {
         let mut received = self.before.clone();
         received.retain(|digest, _| answers.iter().any(|it| it.result.held.contains(digest)));

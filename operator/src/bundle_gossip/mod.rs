@@ -20,6 +20,6 @@ pub use bundle::{BUNDLE_BYTES_MAX, BundleError, Contents, SignedBundle};
 pub use exchange::{Answer, Exchange, Received};
 pub use record::{Record, manifests_of};
 
-/// The maximum number of groups for which a bundle carries genesis hashes or change requests, as limited by the CRD
-/// schema.
+/// The maximum number of groups for which a bundle of public agency data carries genesis hashes or change requests, as
+/// limited by the CRD schema.
 pub(crate) const GROUPS_MAX: usize = 64;

@@ -13,25 +13,26 @@ use super::SignedBundle;
 use crate::name::{ConsortiumName, NodeName};
 use crate::pki::inspect;
 
-/// The gossiped facts that the operator stores about one agency. The signatures are verified on every use, because
-/// others may have write access to the record.
+/// The gossiped certificates, addresses and other public data that the operator stores about one agency. The signatures
+/// are verified on every use, because others may have write access to the record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub consortium: ConsortiumName,
-    /// The agency's newest bundle, if any.
+    /// The agency's newest bundle of public data, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<SignedBundle>,
-    /// The facts of declared Nodes that appeared in earlier bundles but not in the newest. They are kept because the
-    /// Nodes' manifests may be older still.
+    /// The last gossiped data of Nodes that have a manifest here, but that the agency's newest gossiped bundle no
+    /// longer lists. It is kept so that planning does not fall back to even older data in those manifests.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub nodes: BTreeMap<NodeName, ExternalNode>,
-    /// For a local agency, the newest agency certificate received from the registrar, in PEM.
+    /// For a local agency, the newest agency certificate received from the registrar (the consortium's root CA), in
+    /// PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
 }
 
 impl Record {
-    /// Creates a record with no bundle, nodes or certificate.
+    /// Creates a record with no bundle of public agency data, nodes or certificate.
     pub const fn empty(consortium: ConsortiumName) -> Self {
         Self {
             consortium,
@@ -42,7 +43,7 @@ impl Record {
     }
 
     /// Parses a record from JSON, or returns `None` if it is malformed. Such a record can be treated as absent, since
-    /// the nodes still hold the bundle.
+    /// the nodes still hold the bundle of public agency data.
     pub fn read(text: &str) -> Option<Self> {
         serde_json::from_str(text).ok()
     }

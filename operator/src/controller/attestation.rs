@@ -23,7 +23,7 @@ use crate::status::Reason;
 
 /// The domain separation tag, which distinguishes attestations from everything else that an agency's key signs.
 const TAG: &str = "althing/attestation/v1";
-/// The field name under which a group's checkpoint appears in a signed statement.
+/// The field name under which a group's checkpoint (trusted block) appears in a signed statement.
 const CHECKPOINT: &str = "checkpoint";
 /// The path of the manifest field that holds the attestation of an external Agency or Node.
 pub const FIELD: &str = "spec.external.attestation";
@@ -94,8 +94,8 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// Adds the text of the checkpoint that the agency offers to its partners to a statement about a genesis hash.
-    /// `None` adds nothing.
+    /// Adds a checkpoint (a block that the agency recommends other agencies to trust) to a statement about a genesis
+    /// hash. `None` adds nothing.
     pub fn with_checkpoint(mut self, checkpoint: Option<&'a str>) -> Self {
         self.facts.extend(checkpoint.map(|text| (CHECKPOINT, Some(text))));
         self
@@ -222,7 +222,7 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
 }
 
 /// Verifies the genesis hashes that an agency has signed with `key`. Fails if a signature is invalid, or if an attached
-/// document or checkpoint does not belong to its hash.
+/// document or checkpoint (trusted block) does not belong to its hash.
 pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcome<()> {
     for (position, one) in signed.iter().enumerate() {
         let field = format!("spec.external.genesis[{position}]");
@@ -253,7 +253,8 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
     Ok(())
 }
 
-/// Verifies that an agency has signed its requests, and that they concern only its own nodes. `owner` returns the agency of a known Node.
+/// Verifies that an agency has signed its requests for node roles or a committee seat, and that they concern only its
+/// own nodes. `owner` returns the agency of a known Node.
 pub fn check_requests<'o>(
     agency: &str,
     requests: &[SignedRequests],
@@ -347,8 +348,9 @@ impl AttestationPlanner {
         None
     }
 
-    /// Returns the stored signature over `message` in hex, or orders one and returns `None`. This is for documents that
-    /// carry their own sequence number: revocation lists and bundles.
+    /// Returns the stored signature over `message` in hex. If there is none, plans its creation and returns `None`.
+    /// This is for documents that carry their own sequence number: revocation lists and agencies' gossiped bundles of
+    /// public data.
     pub fn sign(&mut self, object: String, sequence: i64, message: Vec<u8>) -> Option<String> {
         let facts = keccak256(&message);
         if let Some(signed) = self.before.0.get(&object).filter(|signed| signed.facts == facts)
@@ -388,7 +390,8 @@ impl AttestationPlanner {
         self.unsigned.is_empty()
     }
 
-    /// Returns the instruction for the edge to create the missing signatures, or `None` if everything is signed.
+    /// Returns the instruction for the operator's I/O layer to create the missing signatures, or `None` if everything
+    /// is signed.
     pub fn order(self) -> Option<AttestationOrder> {
         (!self.unsigned.is_empty()).then_some(AttestationOrder {
             signer: self.signer,

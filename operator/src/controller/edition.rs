@@ -19,26 +19,28 @@ pub const fn declared(consortium: &Consortium) -> Cryptography {
 }
 
 impl NamespaceManifests {
-    /// Returns the edition of the named Consortium, even if the rest of its spec is invalid. Returns `None` if it does
-    /// not exist.
+    /// Returns the cryptographic edition of the named Consortium, even if the rest of its spec is invalid. Returns
+    /// `None` if it does not exist.
     pub fn edition(&self, consortium: &str) -> Option<Cryptography> {
         self.consortiums.get(consortium).map(declared)
     }
 
-    /// Returns the edition of an agency's consortium, or `None` if the Agency or the Consortium does not exist.
+    /// Returns the cryptographic edition of an agency's consortium, or `None` if the Agency or the Consortium does not
+    /// exist.
     pub fn edition_of_agency(&self, agency: &str) -> Option<Cryptography> {
         let agency = self.agencies.get(agency)?;
         self.edition(&agency.spec.consortium)
     }
 }
 
-/// Returns the edition of the named Consortium, or `Hold::Pending` if it does not exist yet.
+/// Returns the cryptographic edition of the named Consortium, or `Hold::Pending` if it does not exist yet.
 pub fn of_consortium(ctx: &Context<'_>, consortium: &str) -> Outcome<Cryptography> {
     let edition = ctx.manifests.edition(consortium);
     edition.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", consortium))
 }
 
-/// Returns the edition of the named Agency, or `Hold::Pending` if the Agency or its Consortium does not exist yet.
+/// Returns the cryptographic edition of the named Agency, or `Hold::Pending` if the Agency or its Consortium does not
+/// exist yet.
 pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
     if !ctx.manifests.agencies.contains_key(agency) {
         return Err(Hold::missing("spec.agency", "Agency", agency));

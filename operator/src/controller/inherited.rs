@@ -57,7 +57,8 @@ pub fn suspended_by(manifests: &NamespaceManifests, object: &ObjectRef) -> Optio
     asking.last().map(|layer| layer.object)
 }
 
-/// Returns whether `spec.suspend` of the Agency or its Consortium stops the agency's nodes and bridge agents.
+/// Returns whether `spec.suspend` of the Agency or its Consortium stops the agency's nodes and bridge agents
+/// (relayers).
 pub fn suspends_agency(manifests: &NamespaceManifests, agency: &AgencyName) -> bool {
     suspended_by(manifests, &ObjectRef::Agency(agency.clone())).is_some()
 }
@@ -80,11 +81,11 @@ pub(super) fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
     Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
 }
 
-/// Fails if the `spec.image` of an Agency or Consortium was changed to an image that is not allowed. Its last accepted
-/// spec then stays in force, and its nodes are still managed.
+/// Fails if the `spec.image` of an Agency or Consortium was changed to an image that is not allowed. The operator then
+/// keeps managing its nodes with the last accepted spec.
 ///
-/// An image that was accepted earlier passes even if it is no longer allowed. It blocks only the nodes, whose
-/// certificates are still renewed.
+/// An unchanged image passes even if it is no longer allowed, so that certificates are still renewed. Each Node that
+/// inherits the image fails its own check instead.
 pub fn check_new_image(ctx: &Context<'_>, object: &ObjectRef) -> Outcome<()> {
     let image = layers(ctx.manifests, object).next().and_then(|layer| layer.image);
     let Some((image, endpoint)) = image.zip(ctx.placement.values().next()) else {

@@ -29,8 +29,8 @@ impl<R> Default for KeyEvidence<R> {
     }
 }
 
-/// Returns the public key of an identity, or orders the key if there is no evidence that it ever existed. While the
-/// edition is unknown, an existing key is accepted and none is generated.
+/// Returns the public key of an identity, or plans the generation of the key if there is no evidence that it ever
+/// existed. While the cryptographic edition is unknown, an existing key is accepted and none is generated.
 ///
 /// # Errors
 ///
@@ -46,7 +46,8 @@ pub fn identity(
     ensure(ctx, identity, edition, evidence, PublicKey::point, orders)
 }
 
-/// Returns the address of an account key, or orders the key if there is no evidence that it ever existed.
+/// Returns the address of an account key, or plans the generation of the key if there is no evidence that it ever
+/// existed.
 ///
 /// # Errors
 ///
@@ -62,12 +63,12 @@ pub fn account(
     ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
 }
 
-/// Returns whether key generation must wait for a restore: a Consortium is annotated as having a backup, but the
-/// namespace has no key of a certificate authority. This happens when manifests from Git reach an empty namespace
-/// first.
+/// Returns whether key generation must wait for a backup to be restored: a Consortium is annotated as having a backup,
+/// but the namespace has no CA key. This happens when manifests from Git reach an empty namespace first.
 ///
-/// A restore writes the authorities' keys last. Such a key may also come from a vault, so it counts only if the
-/// operator generated it or another key of the same agency.
+/// A restore writes the CA keys last, so finding one shows that it has finished. A key supplied by a vault would not
+/// show that. A root CA key therefore counts only if the operator manages it, and an agency's only if its administrator
+/// identity exists too.
 fn awaits_restore(ctx: &Context<'_>) -> bool {
     let consortiums = &ctx.manifests.consortiums;
     let is_own = |identity: &Identity| match identity {

@@ -58,8 +58,8 @@ pub trait Apply: Observe {
         Ok(())
     }
 
-    /// Starts, restarts and stops bridge agents to match the plan. An agent that fails to start is not an error here,
-    /// because the next observation reports the cause. The default implementation does nothing.
+    /// Starts, restarts and stops bridge agents (relayers) to match the plan. An agent that fails to start is not an
+    /// error here, because the next observation reports the cause. The default implementation does nothing.
     fn run_agents(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
         Ok(())
     }
@@ -67,8 +67,8 @@ pub trait Apply: Observe {
     /// Stores each object's last accepted spec, to be read back as [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
-    /// Stores each agency's gossiped bundle, to be read back as [`Observed::bundles`]. The bundles take effect in the
-    /// next round.
+    /// Stores each agency's gossiped bundle of public data, to be read back as [`Observed::bundles`]. The bundles take
+    /// effect in the next round.
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>)
     -> Result<(), Self::Error>;
 }
@@ -85,8 +85,8 @@ pub trait Edge: Place + Apply + WriteStatus {}
 
 impl<E: Place + Apply + WriteStatus> Edge for E {}
 
-/// Assigns the nodes' addresses, observes a namespace and returns its plan, without applying it. Fails if the edge
-/// does.
+/// Assigns the nodes' addresses, observes a namespace and returns its plan, without applying it. Fails if the
+/// operator's I/O layer does.
 pub fn plan_once<E: Place>(
     edge: &mut E,
     all: &Manifests,

@@ -17,9 +17,9 @@ use crate::name::{AgencyName, GroupName};
 use crate::pki::PrivateKey;
 use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
 
-/// The value of a disruption lease's `reason` that marks it as about to be returned. The operator returns a lease only
-/// once the chain shows this value. Otherwise a delayed return could take the lease from a node whose next disruption
-/// has just begun (ADR 0015).
+/// The `reason` value that marks a lease (on-chain permission to take a node down) as about to be given back. The
+/// operator gives a lease back only once the chain shows this mark. Otherwise a delayed transaction could end a lease
+/// under which the node has just been taken down again (ADR 0015).
 pub const RETURNING: &str = "Returning";
 
 /// A planned governance transaction, to be signed by one agency's governance account.
@@ -67,9 +67,9 @@ pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction
     messages.map(|message| sign(key, &message)).collect()
 }
 
-/// A governance call. A call that depends on the chain's state carries that precondition, and the chain refuses it if the state has
-/// changed.
-/// A stale act therefore has no effect, however late or often it arrives (ADR 0027).
+/// A call to the governance contract. A call that depends on the chain's state carries that precondition, and the chain
+/// refuses it if the state has changed. A stale call therefore has no effect, however late or often it arrives (ADR
+/// 0027).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Casts a vote. The chain accepts it only if the change number is current, and neither the committee nor the
@@ -96,7 +96,8 @@ pub enum Call {
     /// Gives back the lease that allowed taking `node` down.
     ReturnLease {
         node: NodeId,
-        /// The block in which the lease was requested. The chain refuses the call if the current lease is another one.
+        /// The block in which the on-chain restart lease was requested. The chain refuses the call if the current lease
+        /// is another one.
         asked_in: u64,
     },
 }

@@ -49,9 +49,11 @@ pub enum Stage {
     Approved,
     /// The change has enough votes, but was set aside for other changes because its next step was blocked for too long.
     GaveWay,
-    /// The change number in the manifest has already been used by another change.
+    /// The manifest's sequence number for this governance change has already been used by another change of the same
+    /// subject.
     StaleManifest,
-    /// The change number in the manifest is higher than the next one that the chain accepts.
+    /// The manifest's sequence number for this governance change is higher than the next one that the chain accepts for
+    /// its subject.
     TooEarly,
     /// The chain would reject a vote for the change.
     Refused,

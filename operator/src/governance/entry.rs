@@ -19,7 +19,8 @@ pub struct Entry {
     /// The declared change number. The chain counts the changes of each subject, and accepts votes only for the next
     /// number.
     pub number: u64,
-    /// Whether the change is to be applied without waiting for liveness attestations.
+    /// Whether the governance change is to be applied without waiting for nodes to attest on the chain that they are
+    /// running and in sync.
     pub force: bool,
 }
 
@@ -138,7 +139,8 @@ pub fn entries(
     (resolved, unresolved)
 }
 
-/// Converts an agency's requests to entries, skipping those that name an unknown Node.
+/// Converts an agency's requests for node roles or a committee seat into governance changes, skipping those that name
+/// an unknown Node.
 pub fn requested_entries(
     agency: &AgencyName,
     requests: &SignedRequests,

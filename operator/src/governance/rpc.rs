@@ -102,7 +102,7 @@ pub fn recovery_request(height: u64) -> Value {
     )])
 }
 
-/// Extracts the recovery document from a response to [`recovery_request`]. Fails if the response contains none.
+/// Extracts the quorum-recovery document from a response to [`recovery_request`]. Fails if the response contains none.
 pub fn parse_recovery(response: &Value) -> Result<Recovery, ResponseError> {
     let transaction: Value = parse_result(response, 0)?;
     let input = transaction

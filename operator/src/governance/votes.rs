@@ -33,7 +33,8 @@ pub struct Voter {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgencyRequest {
     pub agency: AgencyName,
-    /// The requested change. Its field is the manifest path at which an entry voting for it would be declared.
+    /// The requested governance change. Its `field` is the manifest path at which a user would declare the change in
+    /// order to vote for it.
     pub entry: Entry,
 }
 
@@ -253,7 +254,8 @@ impl Comparison<'_> {
         drop(self.act(voter, subject, call));
     }
 
-    /// Lists another agency's request while it is possible and not yet listed. A request never causes a vote.
+    /// Lists a governance change that another agency has requested in the Group's status, without voting for it. Skips
+    /// it if it is already listed, would change nothing, or does not have its subject's next sequence number.
     fn record_request(&mut self, request: &AgencyRequest) {
         let entry = &request.entry;
         let subject = entry.request.subject();

@@ -30,8 +30,8 @@ pub struct EffectiveManifests<'a> {
     pub(crate) overlaid: Overlaid,
 }
 
-/// Determines the manifests to plan with. Applies newer data from gossiped bundles, and restores the last accepted spec
-/// of each object whose edit is invalid.
+/// Determines the manifests to plan with. Applies newer data from gossiped bundles of public agency data, and restores
+/// the last accepted spec of each object whose edit is invalid.
 ///
 /// A restored spec may refer to something that another edit has removed, so the check repeats until no further spec is
 /// refused.

@@ -50,7 +50,8 @@ impl Outcomes {
             .collect()
     }
 
-    /// Returns the bridge agents that should run, excluding those of suspended agencies and undeployed bridges.
+    /// Returns the bridge agents (relayers) that should run, excluding those of suspended agencies and undeployed
+    /// bridges.
     pub(super) fn agents(&self, ctx: &Context<'_>) -> Agents {
         let mut agents = Agents::new();
         for (name, outcome) in &self.bridges {
@@ -75,7 +76,7 @@ impl Outcomes {
 }
 
 /// Fails if `spec.contracts` was removed from a Bridge that lacks the annotation `althing.dev/allow-delete`. A Git
-/// revert can easily remove the field, and that stops the agents just as a deletion does.
+/// revert can easily remove the field, and that stops the agents (relayers) just as a deletion does.
 fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -> Outcome<()> {
     let annotations = object.metadata.annotations.as_ref();
     let permission = annotations.and_then(|all| all.get(ALLOW_DELETE_ANNOTATION));

@@ -150,8 +150,8 @@ impl Outcomes {
     }
 }
 
-/// Formats a conflict between settings and a genesis. Where a vote can change the value, the message explains that the
-/// genesis still counts, because the old value would otherwise look like a mistake.
+/// Formats a conflict between settings and a genesis. For the consensus timeout and the sealers, the message adds that
+/// the genesis values matter even after a vote has changed them, because a node with a new disk starts from them.
 fn with_genesis(conflict: Conflict) -> String {
     match conflict {
         Conflict::PauseOutlastsRound { .. } | Conflict::ExpiryWithinRound { .. } | Conflict::PeerLimitTooLow { .. } => {

@@ -199,8 +199,9 @@ impl ProcessPlan {
 /// Returns the settings that a node actually runs with, for comparison with `wanted`: those recorded at its start, plus
 /// the groups that it reports having loaded since.
 ///
-/// A group's settings count as current if either the record or the report matches, because a container that the kubelet
-/// restarts reads them without a new record.
+/// A group's settings count as current if either the recorded or the reported digest matches `wanted`. The recorded one
+/// can be stale, because a container that the kubelet restarts loads the latest files without the operator's
+/// involvement.
 fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Process {
     let report = ctx.observed.reports.get(&wanted.node);
     let reported = |group: &ProcessGroup| report.and_then(|report| report.groups.get(&group.id));
@@ -227,8 +228,8 @@ fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Proc
     }
 }
 
-/// Lists the groups with their sealers and local members, as input for the disruption rules. This reads the manifests
-/// directly, so that the quorum of a group with an invalid manifest is still protected.
+/// Lists the groups with their sealers and local members, as input for the safety rules for stopping nodes. This reads
+/// the manifests directly, so that the quorum of a group with an invalid manifest is still protected.
 fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeName>) -> Vec<DeclaredGroup> {
     let declared = |(name, object): (&GroupName, &Group)| {
         let spec = &object.spec;

@@ -36,7 +36,7 @@ pub enum KeyError {
     #[error("found {found}; accepted: {accepted}")]
     Curve {
         found: String,
-        /// The key types that either edition accepts.
+        /// The key types that either cryptographic edition accepts.
         accepted: String,
     },
 }

@@ -56,8 +56,8 @@ pub struct Request {
     pub cryptography: Cryptography,
     /// The account with which the agency votes.
     pub governance_account: Address,
-    /// The SHA-256 hash of the request's DER encoding, as 64 hex digits. The registrar approves the request by listing
-    /// it in `spec.registrar.admit`.
+    /// The SHA-256 hash of the request's DER encoding, as 64 hex digits. The registrar (the consortium's root CA)
+    /// approves the request by listing it in `spec.registrar.admit`.
     pub fingerprint: String,
 }
 

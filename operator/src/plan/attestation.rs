@@ -25,7 +25,8 @@ pub struct AttestationRecord {
     /// together with the signature, so that a crash cannot separate them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// The checkpoint that was signed with a genesis hash. It is reused until the group's sealers or recoveries change.
+    /// The checkpoint (trusted block) that was signed with a genesis hash. It is reused until the group's sealers or
+    /// quorum recoveries change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<String>,
 }
@@ -40,7 +41,8 @@ impl AttestationRecord {
     }
 }
 
-/// An agency's latest attestations, by `Kind/name`. Entries outlive their objects, so that a sequence never restarts.
+/// An agency's latest attestations (signatures over public data), by `Kind/name`. Entries outlive their objects, so
+/// that a sequence never restarts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Attestations(pub BTreeMap<String, AttestationRecord>);
@@ -52,7 +54,7 @@ impl Attestations {
         serde_json::from_str(text).unwrap_or_default()
     }
 
-    /// Serialises the attestations as JSON for storage.
+    /// Serialises the attestations (signatures over public data) as JSON for storage.
     pub fn to_text(&self) -> String {
         // Serialisation cannot fail, because the values are only strings and numbers.
         serde_json::to_string_pretty(self).unwrap_or_default()
@@ -65,16 +67,16 @@ impl Attestations {
 pub struct UnsignedStatement {
     /// The object that the statement is about, as `Kind/name`.
     pub object: String,
-    /// The sequence number of the new attestation.
+    /// The sequence number of the new attestation (signature over public data).
     pub sequence: i64,
     /// The hash of the data to sign, which is stored to detect later changes.
     pub facts: B256,
-    /// The bytes to sign; the key's edition determines the hash.
+    /// The bytes to sign; the key's cryptographic edition determines the hash.
     pub message: Bytes,
     /// The report of which certificates the agency's nodes trust, if the statement includes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// The text of a group's checkpoint, if the statement includes one.
+    /// The text of a group's checkpoint (trusted block), if the statement includes one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<String>,
 }
@@ -83,7 +85,7 @@ pub struct UnsignedStatement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AttestationOrder {
-    /// The identity whose key signs: an agency's key or the chain key.
+    /// The identity whose key signs: an agency's key or the root CA key.
     pub signer: Identity,
     /// The signer's existing attestations.
     pub before: Attestations,

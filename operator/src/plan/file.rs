@@ -43,7 +43,8 @@ pub struct File {
 pub enum FileContent {
     /// Public text, rendered by a typed writer and parsed back (spec/safety.md 8).
     Text(String),
-    /// The private key of this identity in PKCS#8 PEM. The plan never holds the key; the edge copies it, mode 0600.
+    /// The private key of this identity in PKCS#8 PEM. The plan never holds the key; the operator's I/O layer copies
+    /// it, mode 0600.
     PrivateKey(Identity),
 }
 

@@ -20,11 +20,12 @@ const CONNECTION_FOLDER: &str = "store";
 /// have any Secret mounted (ADR 0041).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum SecretLabel {
-    /// Names one Node. It cannot name an Agency, because a database belongs to a single node (ADR 0077).
+    /// The Secret's label names the one Node that may use it to connect to an external database. It cannot name an
+    /// Agency, because a database belongs to a single node (ADR 0077).
     StoreOf,
-    /// Names one Node, or the Agency whose nodes may all use the Secret.
+    /// The Secret's label names the one Node that may use it, or the Agency whose nodes all may.
     SecretOf,
-    /// Names one Bridge.
+    /// The Secret's label names the one Bridge that may read its foreign chain's RPC URLs from it.
     EndpointsOf,
 }
 
@@ -37,7 +38,8 @@ pub struct GivenSecret {
     pub name: String,
     /// The label that the Secret needs. It needs none if only a public certificate is taken from it.
     pub label: Option<SecretLabel>,
-    /// The folder of its files, relative to the folder of the program's configuration file. It may be empty.
+    /// The folder for the Secret's files, relative to the folder of the program's configuration file. The path may be
+    /// empty.
     pub folder: &'static str,
     /// The keys that become files. No other key is delivered, so naming the Secret of a private key does not expose that key.
     pub files: &'static [&'static str],
@@ -123,10 +125,11 @@ impl GivenSecret {
     }
 }
 
-/// Returns the folder of the files of a database connection.
+/// Returns the folder in which a node finds the files for connecting to its external database.
 ///
-/// A container that restarts in place reads the settings of its next pod. A node that moves out of its database therefore uses another
-/// folder: the old pod finds no connection there, and so cannot move the ledgers onto a disk that is deleted with that pod.
+/// A node in a container uses a different folder when moving its ledgers back to RocksDB. If the container restarts
+/// before the pod is replaced, it already reads the new settings. The old pod has no connection files in that folder,
+/// so it cannot move the ledgers onto its temporary disk, where they would be lost.
 pub fn connection_folder(storage: &NodeStorage, is_in_container: bool) -> &'static str {
     if is_in_container && matches!(storage.engine, None | Some(StorageEngine::RocksDB)) {
         "former-store"

@@ -15,11 +15,11 @@ use crate::pki::profile::Profile;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Identity {
-    /// A consortium's root key (chain key), which signs agency certificates. It exists only in the registrar's
-    /// namespace.
+    /// A consortium's root CA key, which signs agency certificates. It exists only in the namespace of the organisation
+    /// that runs that CA.
     ChainCa(ChainKeyName),
-    /// An agency's main key. It signs the agency's attestations, its nodes' certificates and, in the standard edition,
-    /// its client certificates.
+    /// An agency's main key. It signs the agency's attestations, its nodes' certificates and, in the standard (non-SM)
+    /// cryptographic edition, its client certificates.
     AgencyCa(AgencyName),
     /// The key of the account with which an agency votes. It has no certificate.
     Governance(AgencyName),
@@ -32,12 +32,12 @@ pub enum Identity {
     /// An agency's separate, self-signed certificate authority for RPC in the SM edition ([`crate::clients`]). It
     /// issues the sdk and admin certificates, and those of the nodes' RPC listeners.
     ClientAuthority(AgencyName),
-    /// The TLS server key of a node's RPC listener in the SM edition, where clients cannot use the node's main
-    /// certificate.
+    /// The TLS server key of a node's RPC listener in the SM (Chinese cryptography) edition, where clients cannot use
+    /// the node's main certificate.
     Listener(NodeName),
     /// The TLS server key of a node's channel port, for FISCO SDKs that support only secp256k1 (ADR 0072).
     Channel(NodeName),
-    /// The key of the account with which a bridge agent signs on both chains. It has no certificate.
+    /// The key of the account with which a bridge agent (relayer) signs on both chains. It has no certificate.
     Agent(AgentName),
 }
 
@@ -63,7 +63,7 @@ pub enum IdentityKind {
     Listener,
     /// The secp256k1 TLS key of a node's port for FISCO SDKs ([`Identity::Channel`]).
     Channel,
-    /// The account key of a bridge agent ([`Identity::Agent`]).
+    /// The account key of a bridge agent (relayer) ([`Identity::Agent`]).
     Agent,
 }
 
@@ -113,8 +113,8 @@ impl IdentityKind {
         }
     }
 
-    /// Returns the purpose and curve that such a key has in a consortium of the given edition. Keys for TLS with
-    /// clients use standard curves in both editions.
+    /// Returns the purpose and curve that such a key has in a consortium of the given cryptographic edition. Keys for
+    /// TLS with clients use standard curves in both editions.
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
             Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel => Cryptography::Standard,
@@ -125,7 +125,7 @@ impl IdentityKind {
 }
 
 impl Identity {
-    /// Returns the identity of a consortium's first chain key. A chain key that the user provides always has this
+    /// Returns the identity of a consortium's first root CA key. A root CA key that the user provides always has this
     /// identity, even after it is replaced.
     pub fn first_chain_ca(consortium: ConsortiumName) -> Self {
         Self::ChainCa(ChainKeyName::first(consortium))
@@ -174,7 +174,7 @@ impl fmt::Display for Identity {
     }
 }
 
-/// The use of a key. Together with the consortium's edition it determines the curve.
+/// The use of a key. Together with the consortium's cryptographic edition it determines the curve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyPurpose {
@@ -198,12 +198,12 @@ pub enum KeyKind {
     Sm2,
     /// An SM2 key, used for accounts in the SM edition.
     Sm2Account,
-    /// A secp256k1 key, used for TLS with FISCO SDKs in both editions.
+    /// A secp256k1 key, used for TLS with FISCO SDKs in both cryptographic editions.
     Secp256k1Channel,
 }
 
 impl KeyKind {
-    /// Returns the kind of key that the given edition uses for `purpose`.
+    /// Returns the kind of key that the given cryptographic edition uses for `purpose`.
     pub const fn new(purpose: KeyPurpose, cryptography: Cryptography) -> Self {
         match (purpose, cryptography) {
             (KeyPurpose::Identity, Cryptography::Standard) => Self::P256,
@@ -223,7 +223,7 @@ impl KeyKind {
         }
     }
 
-    /// Returns the edition (standard or SM) that the key's curve belongs to.
+    /// Returns the cryptographic edition (standard or SM) that the key's curve belongs to.
     pub const fn cryptography(self) -> Cryptography {
         match self {
             Self::P256 | Self::Secp256k1 | Self::Secp256k1Channel => Cryptography::Standard,
@@ -243,7 +243,7 @@ impl fmt::Display for KeyKind {
     }
 }
 
-/// A public key or account address, with the edition that its curve belongs to.
+/// A public key or account address, with the cryptographic edition that its curve belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PublicKey {
@@ -299,7 +299,8 @@ pub struct KeyOrder {
     pub kind: KeyKind,
 }
 
-/// An instruction to create a certificate signing request, for an agency whose registrar is in another namespace.
+/// An instruction to create a certificate signing request, for an agency whose registrar (the consortium's root CA) is
+/// in another namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RequestOrder {
     /// The agency's key, which exists and signs the request.
@@ -308,7 +309,7 @@ pub struct RequestOrder {
     pub common_name: String,
     /// The subject's organisation: the consortium's name.
     pub organization: String,
-    /// The agency's voting account. It is included in the request, so that the registrar's signature covers it.
+    /// The agency's voting account. It is included in the request, so that the root CA's signature covers it.
     pub governance_account: Address,
 }
 

@@ -86,7 +86,7 @@ impl NamespacePlan {
     }
 }
 
-/// The desired state of a namespace: its keys, genesis records, files, processes and bridge agents.
+/// The desired state of a namespace: its keys, genesis records, files, processes and bridge agents (relayers).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Desired {
     /// All identities whose private key belongs in this namespace, including keys that are not generated yet.
@@ -108,11 +108,11 @@ pub struct Desired {
     pub secrets: BTreeMap<NodeName, Vec<GivenSecret>>,
     /// The addresses and peers of each node in `processes`.
     pub network: Vec<NodeNetwork>,
-    /// The desired bridge agents. They are stateless and need no rolling restart, so they are applied directly and have
-    /// no entries in the plan's steps.
+    /// The desired bridge agents (relayers). They are stateless and need no rolling restart, so they are applied
+    /// directly and have no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub agents: agent::Agents,
-    /// The chain certificates that each consortium trusts, in PEM and with the issuing one first.
+    /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
     /// The newest gossiped bundle of each agency, to be stored and later observed as [`Observed::bundles`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

@@ -56,7 +56,7 @@ pub struct Observed {
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
-    /// The state of each bridge agent that has been started.
+    /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The process of each node that has been started, including processes that have since stopped.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
@@ -76,8 +76,8 @@ pub struct Observed {
     /// The groups that each node reports as still [opening](GroupStatus::is_opening). This is filled where `reports` is
     /// not (on a single machine).
     pub opening: BTreeSet<(NodeName, GroupId)>,
-    /// Each node's reports on its groups, used only to update checkpoints. This is filled where `reports` is not (on a
-    /// single machine).
+    /// Each node's reports on its groups, used only to update checkpoints (trusted blocks). This is filled where
+    /// `reports` is not (on a single machine).
     pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupStatus>>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
@@ -95,8 +95,9 @@ pub struct Observed {
     pub queries_nodes: bool,
     /// The nodes that failed to answer two status requests in a row, so that all information about them is stale.
     pub unresponsive: BTreeSet<NodeName>,
-    /// The nodes whose process is terminating, or was replaced since their last report. A new process's readiness is
-    /// not enough: it is ready as soon as one group is, and may have lost its votes in another.
+    /// The nodes whose process is terminating, or was replaced since their last status report. A passing readiness
+    /// probe cannot replace that report: it needs only one ready group, and in another the node may not be voting
+    /// because it has lost the record of its earlier votes.
     pub unconfirmed: BTreeSet<NodeName>,
     /// The nodes that others may evict at any moment, because an earlier plan opened their PodDisruptionBudget.
     pub evictable: BTreeSet<NodeName>,
@@ -108,9 +109,9 @@ pub struct Observed {
     pub problems: BTreeMap<NodeName, PodProblem>,
     /// The last accepted spec of each object, as JSON. It stays in force if the manifest is edited into an invalid one.
     pub accepted: BTreeMap<ObjectRef, String>,
-    /// The stored records of gossiped bundles ([`crate::bundle_gossip::Record`]), verbatim.
+    /// Each agency's gossiped certificates and addresses, as the stored text of a [`crate::bundle_gossip::Record`].
     pub bundles: BTreeMap<AgencyName, String>,
-    /// The gossiped bundles fetched from local nodes that are not yet stored in `bundles`.
+    /// The gossiped bundles of public agency data fetched from local nodes that are not yet stored in `bundles`.
     pub received: crate::bundle_gossip::Received,
     /// The most recently written status of each object.
     pub statuses: Vec<ObjectStatus>,
@@ -207,9 +208,9 @@ pub struct ObservedIdentity {
     pub certificate: Option<String>,
     /// The identity's certificate signing request in PEM.
     pub request: Option<String>,
-    /// The chain certificates stored beside the certificate, in PEM.
+    /// The root CA certificates stored beside the certificate, in PEM.
     pub trusted: Option<String>,
-    /// The stored signatures of an agency's key or a chain key, as JSON ([`crate::plan::Attestations`]).
+    /// The stored signatures of an agency's key or a root CA key, as JSON ([`crate::plan::Attestations`]).
     pub attestations: Option<String>,
 }
 

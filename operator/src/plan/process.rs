@@ -107,8 +107,8 @@ impl Container {
     }
 }
 
-/// A node's listen addresses, ports, folders and other settings that depend on the platform (Kubernetes or a single
-/// machine). The platform's edge chooses them.
+/// A node's listen addresses, ports, folders and other settings that the platform-specific code (for Kubernetes or a
+/// single machine) chooses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Endpoint {
     /// The address the p2p port is bound to.

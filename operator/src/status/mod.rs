@@ -45,7 +45,8 @@ pub enum ConditionType {
     Forked,
     /// An account of a group's genesis has a published private key. The condition is absent otherwise.
     WellKnownKey,
-    /// A bridge's agent reports a fault outside itself that does not stop its work. The condition is absent otherwise.
+    /// A bridge's agent (relayer) reports a fault outside itself that does not stop its work. The condition is absent
+    /// otherwise.
     Disturbed,
     /// The object's nodes are stopped on request; false while one has yet to stop. The condition is absent without such a request.
     Suspended,
@@ -214,7 +215,7 @@ pub fn conditions(
     conditions
 }
 
-/// The status of one object: its conditions and the public facts about it.
+/// The status of one object: its conditions and the public data about it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectStatus {
@@ -353,35 +354,37 @@ pub struct StatusFacts {
     /// status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trusted: Vec<String>,
-    /// A Consortium's revocation list, signed by the registrar.
+    /// A Consortium's revocation list, signed by the registrar (the consortium's root CA).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
     /// The expiry time of the certificate of a Consortium, Agency or Node. With several certificates, it is the
     /// earliest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Timestamp>,
-    /// The agency's signature over the public facts of an Agency or Node. For a local object it covers the current
-    /// facts; for an external one it is the newest accepted.
+    /// The agency's signature over the public data (such as certificates and addresses) of an Agency or Node. For a
+    /// local object it covers the current data; for one from another namespace it is the newest accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// Whether the public facts in use for an Agency or Node came from its manifest or from a bundle gossiped by peers.
+    /// Whether the certificate and other public data in use for an Agency or Node came from its manifest or from gossip
+    /// between nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<FactSource>,
-    /// The sequence number of an Agency's newest gossiped bundle.
+    /// The sequence number of an Agency's newest gossiped bundle of public data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,
-    /// The governance changes that an external Agency requests, if its facts came from a gossiped bundle.
+    /// The governance changes that an Agency from another namespace requests, if its data came from gossip between
+    /// nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub asks: Vec<SignedRequests>,
-    /// The agencies of a Consortium for which a bundle is stored but no manifest exists.
+    /// The agencies of a Consortium for which a bundle of public data is stored but no manifest exists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_agencies: Vec<String>,
     /// For a local Agency, hashes of the root certificates that its running nodes trust and of the agency certificate
     /// that they present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// The certificate of a local Agency's client authority in PEM, if it has one. Clients use it to verify the nodes'
-    /// RPC listeners.
+    /// The certificate of a local Agency's separate CA for RPC clients in PEM, if it has one. Clients use it to verify
+    /// the nodes' RPC listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_authority: Option<String>,
     /// The address at which peers connect to a Node. For an external Node, it is the one last accepted.
@@ -390,13 +393,14 @@ pub struct StatusFacts {
     /// Each local agency's signature over a Group's genesis hash.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub attestations: BTreeMap<AgencyName, Attestation>,
-    /// For a Group, the checkpoint that each local agency has signed together with the genesis hash in `attestations`.
+    /// For a Group, the checkpoint (trusted block) that each local agency has signed together with the genesis hash in
+    /// `attestations`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub checkpoints: BTreeMap<AgencyName, String>,
     /// For a Group, the signed change requests of local agencies that have no committee seat.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub requests: BTreeMap<AgencyName, SignedRequests>,
-    /// An Agency's certificate signing request for the registrar, in PEM.
+    /// An Agency's certificate signing request for the registrar (the consortium's root CA), in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_signing_request: Option<String>,
     /// The SHA-256 fingerprint of an Agency's certificate signing request.
@@ -439,8 +443,8 @@ pub struct StatusFacts {
     /// The identifier of the disruption rule that blocks a Node's restart or eviction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
-    /// The accounts of a Bridge's signers, and the state of its local agents. A local agent's account is kept once
-    /// known.
+    /// The accounts of a Bridge's signers, and the state of its local agents (relayers). A local agent's account is
+    /// kept once known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<BridgeSignerStatus>,
 }

@@ -28,23 +28,23 @@ pub enum Reason {
     KeyMismatch,
     /// A certificate does not belong to the expected root, agency or key.
     CertificateInvalid,
-    /// The signature over an object's public facts does not verify with its agency's key.
+    /// The signature over an object's public data does not verify with its agency's key.
     AttestationInvalid,
-    /// Another agency's public facts lack that agency's signature.
+    /// Another agency's public data, such as its certificates and addresses, lacks that agency's signature.
     AttestationMissing,
     /// A certificate has expired.
     CertificateExpired,
     /// All certificates are within their validity periods.
     CertificatesCurrent,
-    /// The chain certificate was bought, or its key is elsewhere, so this operator cannot renew it.
+    /// The root CA certificate was bought, or its key is elsewhere, so this operator cannot renew it.
     BoughtElsewhere,
-    /// The registrar has not answered the certificate signing request yet.
+    /// The registrar (the consortium's root CA) has not answered the certificate signing request yet.
     AwaitingCertificate,
     /// The genesis differs from the pinned hash.
     GenesisHashDiffers,
     /// The genesis has not yet been compared with other agencies' copies.
     GenesisUnconfirmed,
-    /// Other agencies' signed checkpoints contradict each other, so no local node starts the group.
+    /// Other agencies' signed checkpoints (trusted blocks) contradict each other, so no local node starts the group.
     CheckpointDisputed,
     /// The recorded genesis differs from the one that the manifest describes. The recorded genesis stays in force.
     GenesisRecordDiffers,
@@ -62,7 +62,8 @@ pub enum Reason {
     InSync,
     /// The chain differs from the manifest, because a declared change is waiting for votes or another precondition.
     ChainDiffers,
-    /// The chain has recorded a recovery that `spec.recovery` does not cover.
+    /// The chain was restarted after a lost quorum, but `spec.recovery` neither is nor refers to the document that
+    /// authorised this.
     RecoveryMissing,
     /// A revocation is delayed because it covers a sealer that has not yet been removed by vote.
     RevocationWaits,
@@ -91,7 +92,8 @@ pub enum Reason {
     WellKnownKey,
     /// A node runs a group whose ledger does not yet list it as a member.
     Joining,
-    /// A vote or a recovery has removed a local node from a group.
+    /// A local node was removed from a group, by a vote or by the document that restarted the group after a lost
+    /// quorum.
     VotedOut,
     /// A node still runs a group that the manifests no longer assign to it.
     GroupUndeclared,
@@ -111,9 +113,9 @@ pub enum Reason {
     Fenced,
     /// A bridge's contracts are not deployed.
     NotDeployed,
-    /// The account of another agency's bridge agent is not yet known.
+    /// The account of another agency's bridge agent (relayer) is not yet known.
     AwaitingAccount,
-    /// A group's permissions prevent a bridge agent from reading or sending transactions.
+    /// A group's permissions prevent a bridge agent (relayer) from reading or sending transactions.
     NotPermitted,
     /// A bridge's locked tokens do not cover its wrapped tokens.
     Deficit,

@@ -191,8 +191,8 @@ impl Endpoints {
     }
 
     /// Returns a gas estimate: the highest that the required number of endpoints reach, or the lowest if fewer answer.
-    /// A refusal does not mark an endpoint as faulty. If all fail, a contract's revert reason is preferred as the
-    /// error.
+    /// An error response does not mark an endpoint as faulty. If all fail, a contract's revert reason is preferred as
+    /// the error.
     pub(super) async fn estimate(&self, request: impl AsyncFn(&Client) -> Result<u64, Error>) -> Result<u64, Error> {
         let asked = self.usable().into_iter().take(2 * self.needed - 1);
         let results = self.replies(asked.map(|at| request(&self.all[at].client))).await;
@@ -221,7 +221,8 @@ impl Endpoints {
 }
 
 /// Runs `requests` concurrently until `suffice` accepts the results, and then for a grace period, so that one slow
-/// endpoint cannot delay the agent. Returns the results in request order, with `None` for those that were too late.
+/// endpoint cannot delay the bridge agent. Returns the results in request order, with `None` for those that were too
+/// late.
 async fn gather<T, F: Future<Output = T>>(
     requests: impl Iterator<Item = F>,
     suffice: impl Fn(&[Option<T>]) -> bool,

@@ -1,5 +1,5 @@
-//! Loads the agent's configuration file and the files that it refers to: the key, endpoint URLs, TLS credentials and
-//! admin tokens. A hash of their contents detects changes.
+//! Loads the bridge agent's configuration file and the files that it refers to: the key, endpoint URLs, TLS credentials
+//! and admin tokens. A hash of their contents detects changes.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ use crate::settings::check_settings;
 /// endpoint.
 const URLS_MAX: usize = 9;
 
-/// The agent's loaded configuration, with its key and the endpoints of both chains.
+/// The bridge agent's loaded configuration, with its key and the endpoints of both chains.
 #[derive(Debug)]
 pub(super) struct Files {
     /// A hash of the contents of all configuration files, used to detect changes.

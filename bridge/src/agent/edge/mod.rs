@@ -21,11 +21,11 @@ use self::files::Files;
 use self::round::Agent;
 use self::serve::{Published, publish};
 
-/// How long one round of reading and sending may take before the status reports a problem. Only a round updates the
-/// status, so a stalled agent would otherwise keep appearing healthy.
+/// How long one iteration of the bridge agent's main loop may take before the status reports a problem. Only that loop
+/// updates the status, so a stalled agent would otherwise keep appearing healthy.
 const ROUND_MAX: Duration = Duration::from_secs(60);
 
-/// Runs an agent with the configuration in `file`, and serves its status. It ends only if the listener fails.
+/// Runs a bridge agent with the configuration in `file`, and serves its status. It ends only if the listener fails.
 pub async fn run(file: PathBuf, listener: TcpListener) -> std::io::Result<()> {
     let (publisher, published) = watch::channel(Published::default());
     tokio::select! {

@@ -16,8 +16,8 @@ use crate::settings::OnChain;
 use crate::state::held;
 use crate::verify::{VerifyError, verify};
 
-/// The address of a group's governance contract, which emits the `Recovered` event. Other chains have no events at this
-/// address.
+/// The address of a group's governance contract, which emits the `Recovered` event when the group is restarted after
+/// losing its quorum. Other chains have no events at this address.
 const GOVERNANCE: Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
 
 sol! {
@@ -49,7 +49,8 @@ pub(super) struct Request<'a> {
     /// again.
     pub settings: Option<&'a OnChain>,
     pub head: u64,
-    /// The last block to read: the chain's newest block, or an earlier final block while the agent is catching up.
+    /// The last block to read: the chain's newest block, or an earlier final block while the bridge agent is catching
+    /// up.
     pub to: u64,
     pub final_height: u64,
 }
@@ -70,8 +71,8 @@ pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bo
     Ok(known.number <= head && block(client, known.number).await? == known)
 }
 
-/// The result of verifying the contracts on one chain. A fault is a result rather than an error, because the endpoints
-/// must agree on it.
+/// The result of verifying the contracts on one chain. A failed check is a value rather than an error, so that it can
+/// be compared across JSON-RPC endpoints like any other answer.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verification {
     /// The contracts are genuine, and have these settings.
@@ -157,8 +158,9 @@ impl Request<'_> {
         Ok(Outcome::Read(Box::new(reading), is_checked))
     }
 
-    /// Returns the cached contract settings if they are still current: the chain was only extended and the Safe's nonce
-    /// is the same. Only the Safe can change settings, and each change increments its nonce.
+    /// Returns the cached contract settings if they are still current: the chain was only extended and the nonce of the
+    /// Safe multi-signature wallet is the same. Only the Safe can change settings, and each change increments its
+    /// nonce.
     async fn unchanged(&self, client: &Client, is_extended: bool) -> Option<&OnChain> {
         let settings = self.settings.filter(|_| is_extended)?;
         let safe = self.deployment.sides[self.side].safe;
@@ -227,7 +229,7 @@ impl Request<'_> {
     }
 }
 
-/// The signatures that agents have published in a range of the group's blocks.
+/// The signatures that bridge agents have published in a range of the group's blocks.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Entries {
     pub entries: Vec<Hook::Signed>,

@@ -22,16 +22,18 @@ use crate::rpc::{Block, Error};
 
 /// The number of old blocks read in one batch while catching up, so that a failure loses little progress.
 const STRETCH: u64 = 50_000;
-/// The interval at which the contracts are verified again, as a multiple of `Timing::patience_ms`. A chain without new
-/// blocks is reread after one such period.
+/// The interval at which the bridge's contracts are verified again, as a multiple of `Timing::patience_ms`. A chain
+/// without new blocks is reread after `patience_ms`.
 const PATIENCES_PER_CHECK: u32 = 4;
 
-/// The reason why the agent could not read a chain and ended its round without deciding anything.
+/// The reason why the bridge agent could not read a chain and ended an iteration of its main loop without deciding
+/// anything.
 #[derive(Debug)]
 enum Halt {
     Failed(Failure),
     Wrong(String),
-    /// The bridge was deployed with these initial owners and threshold, which this agency's manifest does not trust.
+    /// The bridge was deployed with these initial multi-signature owners and threshold, which this agency's manifest
+    /// does not trust.
     Founded(Founding),
     EventsMissing,
     /// The chain's reported height (first value) is below a height that was already read as final (second value).
@@ -62,10 +64,11 @@ pub(super) struct Agent {
     progress: Sides<Progress>,
     /// The time since which every attempt to read the chains has failed. `None` if the last one succeeded.
     halted: Option<Instant>,
-    /// The time since which events have been missing or a deficit has been seen, and whether both chains have been
-    /// reread because of it.
+    /// The time since which events have been missing or the bridge's locked tokens have seemed too few, and whether
+    /// both chains have been reread because of it.
     doubted: Option<(Instant, bool)>,
-    /// Whether the previous round found fewer locked tokens than the wrapped tokens and pending transfers require.
+    /// Whether the previous iteration of the main loop found fewer locked tokens than the wrapped tokens and pending
+    /// transfers require.
     was_short: bool,
 }
 
@@ -160,7 +163,8 @@ impl Agent {
     }
 
     /// Records that events may be missing, and has both chains reread once if that lasts for `Timing::patience_ms`. An
-    /// endpoint behind a load balancer can omit events, and a missed delivery looks like a deficit.
+    /// endpoint behind a load balancer can omit events, and a missed delivery makes the bridge seem to have too few
+    /// locked tokens.
     fn doubt(&mut self) {
         let patience = self.patience();
         let (since, is_read_again) = self.doubted.get_or_insert_with(|| (Instant::now(), false));
@@ -309,7 +313,8 @@ impl Agent {
         Ok(())
     }
 
-    /// Simulates the jobs, and makes transactions of those that would succeed.
+    /// Simulates the contract calls in `jobs` on the chain `side`, and returns unsigned transactions for those that
+    /// would succeed.
     async fn price(&mut self, side: Side, jobs: Vec<Job>) -> Vec<Unsigned> {
         // The last block of an idle group may be days old, and the daily limit depends on the time.
         let at = match self.files.config.chains[side].endpoints {

@@ -1,4 +1,5 @@
-//! The agent's HTTP server: `/livez` for liveness probes, `/status` for the JSON status and `/metrics` for Prometheus.
+//! The bridge agent's HTTP server: `/livez` for liveness probes, `/status` for the JSON status and `/metrics` for
+//! Prometheus.
 
 use alloy_primitives::U256;
 use althing_bridge_types::{Cause, Problem, STATUS_PATH, Side, Status, metrics};
@@ -44,8 +45,8 @@ impl Default for Published {
 }
 
 impl Published {
-    /// Reports `problem` as the reason why the agent cannot complete a round. The last figures and any `Deficit` or
-    /// `Unreconciled` problem are kept, so that an outage does not clear their alerts.
+    /// Reports `problem` as the reason why the bridge agent cannot complete an iteration of its main loop. The last
+    /// figures and any `Deficit` or `Unreconciled` problem are kept, so that an outage does not clear their alerts.
     pub(super) fn interrupt(&mut self, problem: Problem) {
         self.status.problems.retain(|it| it.cause <= Cause::Unreconciled);
         self.status.problems.push(problem);

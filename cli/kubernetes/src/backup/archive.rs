@@ -89,9 +89,9 @@ impl Item {
             .map(|error| error.to_string())
     }
 
-    /// Reduces a node's ConfigMap to its accepted spec and the genesis and checkpoint files of its groups. These let a
-    /// restored node resume the groups that it joined after their founding, whatever `spec.agreed` says by then. Other
-    /// objects are left unchanged.
+    /// Reduces a node's ConfigMap to the spec that the operator last accepted, and the genesis and checkpoint files of
+    /// its groups. These let a restored node resume the groups that it joined after their founding, whichever members
+    /// the Group's `spec.agreed` lists by then. Other objects are left unchanged.
     fn keep_only_membership(&mut self) {
         if self.is_node_config() {
             self.data
@@ -100,8 +100,9 @@ impl Item {
         }
     }
 
-    /// Adds an empty checkpoint file to a node's ConfigMap for each group that has none. Any group may have produced
-    /// blocks since the backup was written, and the file keeps its nodes from starting it at block 0 again.
+    /// Adds a checkpoint file (the record of how far a chain has got) to a node's ConfigMap for each group that has
+    /// none. It claims only that height 1 was seen. Any group may have produced blocks since the backup was written,
+    /// and the file keeps its nodes from starting it at block 0 again.
     pub(super) fn add_missing_checkpoints(&mut self) {
         if !self.is_node_config() {
             return;
@@ -122,7 +123,8 @@ impl Item {
         }
     }
 
-    /// Removes a node's checkpoint files, so that its groups may start at block 0.
+    /// Removes a node's checkpoint files, which record how far each chain has got, so that its groups may start at
+    /// block 0.
     pub(super) fn remove_checkpoints(&mut self) {
         if self.is_node_config() {
             self.data.retain(|file, _| !is_checkpoint_record(file));
@@ -133,9 +135,9 @@ impl Item {
         self.kind == Kind::ConfigMap && self.metadata.annotations.contains_key(annotation::ACCEPTED)
     }
 
-    /// Returns whether the object belongs in a backup. This is true of the operator's Secrets, its records and node
-    /// configurations, and Secrets that users have provided for nodes. Other ConfigMaps can be regenerated from the
-    /// manifests.
+    /// Returns whether the object belongs in a backup. This is true of the operator's Secrets, its ConfigMaps with a
+    /// genesis, signed agency data, a recorded spec or a node's configuration, and Secrets that users have provided for
+    /// nodes. Other ConfigMaps can be regenerated from the manifests.
     fn is_kept(&self) -> bool {
         let is_record = [
             names::GENESIS_FILE,
@@ -163,8 +165,8 @@ impl Archive {
     /// Builds a backup from a namespace's Secrets and ConfigMaps. Also returns a warning for each damaged Secret that
     /// is left out. Fails if a key that should exist is missing, or if an irreplaceable key is unreadable.
     ///
-    /// Records and certificates come first, and the keys of certificate authorities last, so that a running operator
-    /// never has a reason to generate a key in the middle of a restore.
+    /// The objects are sorted in restore order, with the keys of certificate authorities last, so that a running
+    /// operator never has a reason to generate a key in the middle of a restore.
     pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
         items.retain(Item::is_kept);
         let mut ranks = BTreeMap::new();
@@ -252,8 +254,8 @@ impl Archive {
     }
 }
 
-/// Returns whether `identity` is a chain key that the Consortium no longer lists after a rollover. Such a key may have
-/// been deleted, so a backup does not require it.
+/// Returns whether `identity` is the key of a root certificate that has been replaced, and that the Consortium no
+/// longer lists. Such a key may have been deleted, so a backup does not require it.
 fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
     let Identity::ChainCa(key) = identity else { return false };
     let consortium = manifests.consortiums.get(key.consortium());

@@ -1,4 +1,5 @@
-//! Exports bundles from a namespace of a cluster, and imports them into one.
+//! Exports bundles (files of agencies' certificates and addresses) from a namespace of a cluster, and imports them into
+//! one.
 
 use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
 use althing_cli::bundle::import::{Document, plan_import};
@@ -20,7 +21,8 @@ use crate::target::{Scope, Target};
 /// tool can update the fields that the other wrote.
 pub(crate) const FIELD_MANAGER: &str = "kubectl";
 
-/// Writes a bundle with the namespace's public facts to standard output. Returns false if something had to be left out.
+/// Writes the namespace's bundle (a file of agencies' certificates and addresses) to standard output. Returns false if
+/// something had to be left out.
 pub(super) async fn export(target: &Target, args: &ExportArgs, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
     if scope == Scope::All {
@@ -72,13 +74,15 @@ async fn document_of(client: &Client, namespace: &str, group: &GroupName) -> any
     document.with_context(|| format!("ConfigMap/{name} has no {}", names::GENESIS_FILE))
 }
 
-/// Prints the changes that importing a bundle would make. Returns false if the import would be refused.
+/// Prints the changes that importing a bundle (a file of agencies' certificates and addresses) would make. Returns
+/// false if the import would be refused.
 pub(super) async fn compare(target: &Target, args: &ImportArgs, output: Format) -> anyhow::Result<bool> {
     let (_, current) = read_manifests(target).await?;
     plan_import(&current, args)?.print_diff(output)
 }
 
-/// Imports a bundle into the namespace. If any of its objects is refused, applies nothing and returns false.
+/// Imports a bundle (a file of agencies' certificates and addresses) into the namespace. If any of its objects is
+/// refused, applies nothing and returns false.
 pub(super) async fn import(target: &Target, args: &ImportArgs, output: Format) -> anyhow::Result<bool> {
     let (client, current) = read_manifests(target).await?;
     let plan = plan_import(&current, args)?;
@@ -106,8 +110,9 @@ async fn read_manifests(target: &Target) -> anyhow::Result<(Client, NamespaceMan
     Ok((client, current))
 }
 
-/// Applies a bundle's document as a dry run, and fails if the resulting spec would differ from the signed facts. That
-/// happens when another field manager owns a field that the bundle lacks, because server-side apply keeps such a field.
+/// Applies one manifest from another agency's exported bundle as a dry run, and fails if the resulting spec would
+/// differ from what that agency signed. That happens when another field manager owns a field that the bundle lacks,
+/// because server-side apply keeps such a field.
 async fn dry_run(client: &Client, namespace: &str, document: &Document) -> anyhow::Result<()> {
     let outcome = apply(client, namespace, document, true).await?;
     let Some(left) = document.difference(&outcome.data["spec"]) else {

@@ -9,7 +9,8 @@ use clap::Subcommand;
 
 use crate::target::Target;
 
-/// The subcommands that export, inspect, compare and import bundles of an agency's public facts.
+/// The subcommands that export, inspect, compare and import bundles (the files in which agencies exchange certificates
+/// and addresses).
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
@@ -38,7 +39,8 @@ pub(crate) enum Command {
     Import(ImportArgs),
 }
 
-/// Runs a `bundle` subcommand. Returns false if the bundle is incomplete, invalid or refused.
+/// Runs a `bundle` subcommand. Returns false if the bundle (a file of agencies' certificates and addresses) is
+/// incomplete, invalid or refused.
 pub(crate) async fn run(target: &Target, command: &Command, output: Format) -> anyhow::Result<bool> {
     match command {
         Command::Export(args) => cluster::export(target, args, output).await,

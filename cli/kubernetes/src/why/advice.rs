@@ -14,7 +14,7 @@ pub(crate) enum NextActor {
     Kubernetes,
     /// The user must correct something, after which the operator continues automatically.
     User,
-    /// Other agencies must vote or send a bundle.
+    /// Other agencies must vote or send their signed bundle of certificates and addresses.
     OtherAgencies,
     /// No action is pending.
     Idle,

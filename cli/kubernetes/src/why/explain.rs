@@ -178,7 +178,8 @@ impl EvidenceContext<'_> {
         lines
     }
 
-    /// Returns a line of evidence for each node that has refused the group's recovery document.
+    /// Returns a line of evidence for each node that has refused the group's quorum-recovery document, which restarts a
+    /// group that has lost its quorum.
     fn refused_recoveries(&self, name: &GroupName) -> impl Iterator<Item = String> {
         let id = self
             .snapshot

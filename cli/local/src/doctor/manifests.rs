@@ -1,8 +1,8 @@
 //! Reports problems with the manifests, such as refused or partly applied ones, from the statuses that the last
 //! `althing up` recorded.
 //!
-//! The nodes cannot report these problems. For example, a node that already has the recovered block does not notice a
-//! missing `spec.recovery`.
+//! The nodes cannot report these problems. For example, once a node has restarted a group that lost its quorum, it does
+//! not notice if the document that authorised this is missing from `spec.recovery`.
 
 use althing_cli::doctor::{Finding, Symptom, UP};
 use althing_cli::status::{Gap, NamespaceStatus};
@@ -42,8 +42,8 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
     findings
 }
 
-/// Warns if the namespace's manifests cannot be read. The nodes keep running without them, but declared changes are
-/// then not shown as waiting for a vote.
+/// Warns if the namespace's manifests cannot be read. The nodes keep running without them, but the governance changes
+/// that they declare are then not shown as waiting for a vote.
 pub(super) fn unreadable(status: &NamespaceStatus) -> Option<Finding> {
     let why = status.gaps.iter().find_map(|gap| match gap {
         Gap::Manifests(why) => Some(why),
@@ -54,8 +54,8 @@ pub(super) fn unreadable(status: &NamespaceStatus) -> Option<Finding> {
     Some(Finding::warning(location, Symptom::ManifestsUnreadable, why, advice))
 }
 
-/// Warns if a permission that a Group declares was not in force on the chain at the last `up`. The user might otherwise
-/// believe that access has been restricted or granted.
+/// Warns if a read, send or deploy permission that a Group declares had not taken effect on the chain at the last `up`.
+/// The user might otherwise believe that access has been restricted or granted.
 fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
     let found = status.condition(ConditionType::InSync)?;
     (found.reason == Reason::ChainDiffers && found.message.contains(AGREED_FIELD)).then(|| {

@@ -1,4 +1,5 @@
-//! Tests of the founding commands. They are in this crate because they need a real state directory.
+//! Tests of the commands that create or join a consortium. They are in this crate because they need a real state
+//! directory.
 
 mod testing;
 mod tests;

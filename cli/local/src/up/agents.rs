@@ -13,8 +13,8 @@ use crate::namespace;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Waits up to `timeout` for the bridge agents to start, and to apply the changes that need no external signer. Returns
-/// whether any agents exist on this machine.
+/// Waits up to `timeout` for the bridge agents to start, and to apply the changes of bridge settings that need no
+/// signature from an agency run elsewhere. Returns whether any agents exist on this machine.
 ///
 /// A slow or failing agent is not an error here, because the Bridge's conditions report it.
 pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {

@@ -1,4 +1,5 @@
-//! Applies manifests as `up` does, but as a step of a founding command, which reports the outcome itself.
+//! Applies manifests as `up` does, but as a step of a command that creates or joins a consortium, and that reports the
+//! outcome itself.
 
 use std::path::Path;
 use std::time::Duration;

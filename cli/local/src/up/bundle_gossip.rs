@@ -1,5 +1,5 @@
-//! Exchanges bundles (the signed public facts of agencies) with this machine's nodes, which relay them to and from
-//! their peers.
+//! Exchanges bundles (agencies' signed certificates and addresses) with this machine's nodes, which relay them to and
+//! from their peers.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,11 @@ use althing_operator::status::{ConditionType, ObjectRef, Reason};
 
 use crate::rpc::NodeClient;
 
-/// Sends the stored bundles to each running node of a namespace, and returns the bundles that the nodes have received
-/// from peers. `before` is the result of the previous call, and `said` holds the refusals already shown to the user.
+/// Sends the stored bundles (agencies' signed certificates and addresses) to each running node of a namespace, and
+/// returns the bundles that the nodes have received from peers. `before` is the result of the previous call, and `said`
+/// holds the messages about rejected bundles already shown to the user.
 ///
-/// A node that does not respond is skipped. It gets the bundles in the next round, or from its peers.
+/// A node that does not respond is skipped. It gets the bundles on the next call, or from its peers.
 pub(super) async fn exchange(
     view: &LocalView,
     manifests: &NamespaceManifests,
@@ -59,8 +60,9 @@ pub(super) fn founded(plan: &NamespacePlan) -> impl Iterator<Item = ObjectRef> {
     })
 }
 
-/// Returns a progress message for each of `groups` that still waits for another agency's signed genesis hash.
-/// Namespaces without a node are skipped, because the hash could not reach them.
+/// Returns a progress message for each of `groups` that still waits for another agency to confirm its genesis by
+/// signing the hash. Namespaces without a node are skipped, because confirmations arrive over the nodes' peer
+/// connections.
 pub(super) fn unconfirmed(plans: &[NamespacePlan], groups: &[ObjectRef]) -> Vec<String> {
     let plans = plans.iter().filter(|plan| !plan.desired.processes.is_empty());
     let statuses = plans

@@ -34,8 +34,9 @@ const STARTS_MAX: u32 = 3;
 /// restart.
 const ROUNDS_MAX: u32 = 1000;
 
-/// The maximum number of consecutive rounds that run only because new bundles have arrived. The limit keeps an agency
-/// that signs new bundles continuously from blocking `up`.
+/// The maximum number of consecutive reconciliation passes that run only because new bundles (agencies' signed
+/// certificates and addresses) have arrived. The limit keeps an agency that signs new bundles continuously from
+/// blocking `up`.
 const REPEATS_MAX: u32 = 4;
 
 /// Messages about the work that remains when `up` can apply no further step.
@@ -50,9 +51,10 @@ pub(super) struct Remaining {
     /// A message for each restart lease that a local agency still holds because its node is not back yet. A lease is a
     /// group's permission to take one node down.
     pub(super) leases: Vec<String>,
-    /// A message for each rollover of a chain certificate that is waiting, with the reason.
+    /// A message for each replacement of a consortium's root certificate that is waiting, with the reason.
     pub(super) rollovers: Vec<String>,
-    /// Messages about settings of ready nodes that are not in force, or that have come into conflict through a vote.
+    /// Messages about settings of ready nodes that have not taken effect, or that conflict with the result of a
+    /// governance vote.
     pub(super) notes: Vec<String>,
     /// Warnings about objects that work but are at risk: a genesis account with a publicly known key, or a fault that a
     /// bridge agent reports.
@@ -80,8 +82,8 @@ impl Remaining {
 }
 
 /// Reconciles every namespace repeatedly until no step is left and no vote is pending. With `until_agreed`, also waits
-/// until approved changes have taken effect on the chains, restart leases are released, and certificate rollovers are
-/// complete.
+/// until approved changes have taken effect on the chains, restart leases (on-chain permissions to take a node down)
+/// are released, and certificate rollovers are complete.
 ///
 /// Fails if a node keeps crashing, if a restart needs the user's intervention, or if nothing progresses for `timeout`.
 /// `remaining` describes the last complete round, even after an error.
@@ -226,8 +228,8 @@ pub(super) async fn converge(
     }
 }
 
-/// Returns a warning if `plan` starts stopped nodes with a new executable. Such nodes get neither a rolling restart nor
-/// a canary period.
+/// Returns a warning if `plan` starts stopped nodes with a new executable. Such nodes start together, without the new
+/// executable first being tried on a single node.
 fn untried_starts(plan: &NamespacePlan) -> Option<String> {
     let nodes = plan.steps.iter().filter_map(|step| {
         let Step::StartProcess(process) = step else { return None };
@@ -278,7 +280,8 @@ fn waiting_for(plans: &[NamespacePlan], reasons: &[Reason]) -> Vec<String> {
     waiting.collect()
 }
 
-/// Returns a message for each rollover of a chain certificate that is still waiting for nodes to adopt it.
+/// Returns a message for each replacement of a consortium's root certificate that is still waiting for nodes to adopt
+/// it.
 fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
     let conditions = plans
         .iter()
@@ -290,8 +293,8 @@ fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// Returns a message for each approved change that is still being applied, and for each group whose state no node has
-/// reported yet.
+/// Returns a message for each approved governance change that is still being applied, and for each group whose state no
+/// node has reported yet.
 fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
     let groups = plans.iter().flat_map(|plan| &plan.statuses);
     groups
@@ -336,7 +339,8 @@ fn count_start(starts: &mut BTreeMap<NodeName, u32>, step: &Step) -> Option<Node
 }
 
 /// Describes the node restarts and stops that safety rules block, with one line for each reason. The flag is true if at
-/// least one is blocked and all of them wait for the user to announce a pause with `spec.local.pauseUntil`.
+/// least one is blocked and all of them wait for the user to allow a group to be interrupted, with
+/// `spec.local.pauseUntil`.
 fn blocked<'a>(verdicts: impl Iterator<Item = (&'a NodeName, &'a Verdict)>) -> (Vec<String>, bool) {
     let mut reasons: BTreeMap<(Rule, &str), Vec<&str>> = BTreeMap::new();
     for (node, verdict) in verdicts {

@@ -173,8 +173,9 @@ fn summary(statuses: &[NamespaceStatus]) -> String {
     )
 }
 
-/// Returns whether any group's chain has recorded a recovery. `up` then reconciles once more to compare the chain with
-/// `spec.recovery`, because nodes that had just started did not respond the first time.
+/// Returns whether any group's chain has recorded a restart after a loss of quorum. `up` then reconciles once more to
+/// compare the chain with the quorum-recovery document in `spec.recovery`, because nodes that had just started did not
+/// respond the first time.
 async fn has_recovered_group(view: &LocalView, manifests: &Manifests) -> anyhow::Result<bool> {
     for namespace in manifests.namespaces.keys() {
         let chains = chain::fetch_chains(view, namespace).await?;
@@ -185,7 +186,8 @@ async fn has_recovered_group(view: &LocalView, manifests: &Manifests) -> anyhow:
     Ok(false)
 }
 
-/// Returns whether any Agency is external. Bundles for it include checkpoints, which exist only after a group's first block.
+/// Returns whether any Agency is external, meaning that its keys are held elsewhere. The signed data sent to such an
+/// agency includes block checkpoints, which exist only after a group's first block.
 fn has_partners(manifests: &Manifests) -> bool {
     let namespaces = manifests.namespaces.values();
     let mut agencies = namespaces.flat_map(|namespace| namespace.agencies.values());

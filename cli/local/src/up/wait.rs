@@ -162,7 +162,8 @@ fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a Gr
 
 /// Describes a group that has not reached the block in its `spec.local.checkpoint`.
 ///
-/// Readiness does not show this at once, because a running node takes a moment to read its new checkpoint file.
+/// Readiness does not show this at once, because the setting reaches a running node through a file, which it takes a
+/// moment to read.
 fn below_declared_checkpoint(manifests: &Manifests, group: &GroupState) -> Option<String> {
     let manifest = manifests
         .namespaces

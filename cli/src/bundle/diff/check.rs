@@ -20,14 +20,14 @@ use serde_json::json;
 use super::super::export::takes_part;
 use super::{ImportContext, differences, fields};
 
-/// A bundle and the context in which it is validated.
+/// The manifests to import from another agency, and the context in which they are validated.
 #[derive(Clone, Copy)]
 pub(super) struct Checks<'a> {
     pub(super) context: ImportContext<'a>,
     pub(super) bundle: &'a NamespaceManifests,
 }
 
-/// Collects the error messages that explain why one object of a bundle cannot be imported.
+/// Collects the error messages that explain why one manifest from another agency cannot be imported.
 struct Refusals {
     object: String,
     all: Vec<String>,
@@ -247,7 +247,8 @@ impl Checks<'_> {
         }
     }
 
-    /// Returns the PEM certificate of an external agency, taken from the bundle or, failing that, from the namespace.
+    /// Returns the PEM certificate of an agency that is run elsewhere, taken from the manifests being imported or,
+    /// failing that, from the namespace.
     fn issuer(&self, agency: &str) -> Option<&str> {
         let of_bundle = self.bundle.agencies.get(agency);
         let of_bundle = of_bundle.and_then(|agency| agency.spec.external.as_ref()?.certificate.as_deref());
@@ -257,7 +258,8 @@ impl Checks<'_> {
         of_bundle.or(accepted)
     }
 
-    /// Returns the name of the agency that owns a Node, according to the bundle or, failing that, the namespace.
+    /// Returns the name of the agency that owns a Node, according to the manifests being imported or, failing that, the
+    /// namespace.
     fn owner(&self, node: &str) -> Option<&str> {
         let found = self
             .bundle
@@ -267,8 +269,8 @@ impl Checks<'_> {
         Some(found.spec.agency.as_str())
     }
 
-    /// Records an error in `found` if the bundle changes the nodeID of an existing Node, or uses the nodeID of a Node
-    /// with another name.
+    /// Records an error in `found` if the imported manifest changes the nodeID of an existing Node, or uses the nodeID
+    /// of a Node with another name.
     fn known_id(&self, name: &NodeName, external: &ExternalNode, found: &mut Refusals) {
         const ID: &str = "spec.external.nodeId";
         let Some(id) = external_id(external) else { return };
@@ -338,7 +340,7 @@ fn known_id(node: &Node) -> Option<NodeId> {
     external.or_else(reported)
 }
 
-/// Records an error in `found` for each genesis field in which the bundle's `group` differs from the existing Group
+/// Records an error in `found` for each genesis field in which the imported `group` differs from the existing Group
 /// `known`. A genesis is immutable.
 fn check_same_genesis(known: &Group, group: &Group, found: &mut Refusals) {
     let fixed = |group: &Group| {

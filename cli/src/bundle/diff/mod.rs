@@ -25,7 +25,7 @@ const ACCOUNTS: &str = "spec.genesis.accounts[";
 /// The maximum number of genesis account fields that the text output lists for one Group.
 const ACCOUNT_FIELDS_MAX: usize = 30;
 
-/// The outcome of an import for one object.
+/// The outcome of importing one manifest from another agency into the namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Outcome {
@@ -35,22 +35,22 @@ pub(super) enum Outcome {
     Changed,
     /// The object exists in the namespace, and the import would leave it unchanged.
     Same,
-    /// The object failed validation, which prevents the whole bundle from being imported.
+    /// The object failed validation, which prevents the whole file of manifests from being imported.
     Refused,
 }
 
-/// A field whose value differs between the namespace and the bundle.
+/// A field whose value differs between an existing object and the manifest being imported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FieldChange {
     /// The field's path, such as `spec.external.address`.
     pub field: String,
-    /// The value in the namespace, if set.
+    /// The field's current value in the namespace, if set.
     pub before: Option<String>,
-    /// The value in the bundle, if set.
+    /// The field's value in the manifest being imported, if set.
     pub after: Option<String>,
 }
 
-/// The effect that applying a bundle would have on one object.
+/// The effect that importing another agency's manifests would have on one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Change {
     /// The affected object, written as `Kind/name`.
@@ -66,7 +66,7 @@ pub(super) struct Change {
     pub(super) warnings: Vec<String>,
 }
 
-/// The context against which a bundle is validated.
+/// The context against which another agency's manifests are validated before they are imported.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ImportContext<'a> {
     /// The namespace's current objects, including statuses.
@@ -78,7 +78,7 @@ pub(super) struct ImportContext<'a> {
     pub(super) now: Timestamp,
 }
 
-/// Returns the effect that an import would have on each object of the bundle, in the order of application: Agencies,
+/// Returns the effect that importing each manifest in `bundle` would have, in the order of application: Agencies,
 /// Nodes, Groups.
 pub(super) fn diff(context: ImportContext<'_>, bundle: &Manifests) -> Vec<Change> {
     let mut changes = vec![];

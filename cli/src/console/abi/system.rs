@@ -29,7 +29,8 @@ fn at(number: u64) -> Address {
     Address::from_word(U256::from(number).into())
 }
 
-/// Returns the ABI of the system contract or temporary table handle at `address`, or `None` for any other address.
+/// Returns the ABI of the system contract or table handle (a temporary contract that represents an open table, a row or
+/// a query condition) at `address`, or `None` for any other address.
 pub fn system_contract(address: Address) -> Option<&'static Interface> {
     let handles = at(HANDLES.start)..at(HANDLES.end);
     CONTRACTS.get(if handles.contains(&address) {

@@ -32,7 +32,7 @@ pub(crate) enum Function {
     UpdateThreshold,
     /// Votes to make an account an operator, FISCO's role for accounts that may deploy contracts.
     GrantOperator,
-    /// Votes to take the operator role away from an account.
+    /// Votes to take away an account's operator role, FISCO's role for accounts that may deploy contracts.
     RevokeOperator,
     /// Votes to freeze an account, so that its transactions have no effect.
     FreezeAccount,

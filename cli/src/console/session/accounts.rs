@@ -14,7 +14,7 @@ use crate::console::answer::{Answer, Reply};
 
 impl Session {
     /// Returns the agency whose governance account signs when no key file is loaded: the one that the user selected, or
-    /// else the namespace's only local agency.
+    /// else the only agency whose keys are in this namespace.
     fn current_agency(&self) -> anyhow::Result<AgencyName> {
         let index = &self.index;
         let own: Vec<&AgencyName> = index.own.iter().collect();
@@ -48,8 +48,9 @@ impl Session {
     /// Returns the signing account for a transaction that runs a user's contract. Fails unless the user selected an
     /// account explicitly.
     ///
-    /// The governance key is never the default here, because the contract's code acts in the signer's name, and an ABI
-    /// from the chain can turn what looks like a read into a transaction.
+    /// The governance key is never the default here, because the contract's code acts in the signer's name, and an
+    /// untrusted ABI from the chain can declare a getter as state-changing, so that the console signs a transaction
+    /// where the user expects a read.
     pub(super) async fn chosen_signer(&self) -> anyhow::Result<Arc<Account>> {
         ensure!(
             self.loaded.is_some() || self.agency.is_some(),

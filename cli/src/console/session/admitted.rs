@@ -14,9 +14,11 @@ use althing_types::permissions::{Grantee, Grantees, Permission};
 pub(super) struct Admissions<'a> {
     pub permission: Permission,
     pub grantees: &'a Grantees,
-    /// The accounts that each of the permission's administrators has listed, by the administrator's address.
+    /// The accounts to which each administrator has granted the permission, by the administrator's address. An
+    /// administrator is an account that may grant it without a committee vote.
     pub lists: BTreeMap<Address, Vec<Address>>,
-    /// The accounts that the committee has made operators, which may always deploy.
+    /// The accounts to which the committee has given FISCO's operator role, which always allows them to deploy
+    /// contracts.
     pub operators: Vec<Address>,
     pub names: Names<'a>,
 }

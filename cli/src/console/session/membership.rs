@@ -19,7 +19,8 @@ struct NodeLists {
 }
 
 impl Session {
-    /// Refuses a change that would have no effect, or that adds a node that is not connected.
+    /// Refuses a change to the group's sealers or observers that would have no effect, or that adds a node that is not
+    /// connected.
     pub(super) async fn check_membership(
         &self,
         node: &RunningNode,

@@ -25,8 +25,8 @@ use crate::console::contract::{Call, code};
 use crate::console::error::Refusal;
 use crate::console::table::PermissionAction;
 
-/// The maximum number of accounts that one transaction adds to or removes from an administrator's list. This many fit
-/// within the lowest gas limit that a group can have.
+/// The maximum number of accounts that one transaction adds to or removes from the list of permitted accounts that a
+/// permission's administrator maintains. This many fit within the lowest gas limit that a group can have.
 const ACCOUNTS_AT_ONCE: usize = 100;
 
 impl Session {
@@ -158,8 +158,9 @@ impl Session {
         Ok(reply)
     }
 
-    /// Returns a note for each of `accounts` that still has the permission when its entries are `grantees`. An
-    /// administrator's list that cannot be read produces a note instead of an error.
+    /// Returns a note for each of `accounts` that still has `permission` after a revocation, given the remaining
+    /// `grantees`. A grantee may be an administrator, who keeps a list of further permitted accounts. If such a list
+    /// cannot be read, that produces a note instead of an error.
     async fn still_admitted(
         &self,
         governance: &Governance,

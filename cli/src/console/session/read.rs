@@ -40,7 +40,8 @@ impl Session {
         ))
     }
 
-    /// Makes a read-only call of a table contract function that returns a JSON string, and deserialises that JSON.
+    /// Makes a read-only call of a function of FISCO's table contracts that returns a JSON string, and deserialises
+    /// that JSON.
     pub(super) async fn read_json<T: DeserializeOwned>(&self, call: &Call) -> Result<T, Refusal> {
         let (_, outcome) = self.simulate(call, Address::ZERO).await?;
         let text = String::abi_decode(outcome.checked()?).context("read the contract's output")?;

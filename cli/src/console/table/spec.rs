@@ -49,7 +49,7 @@ pub(in crate::console) enum Section {
 }
 
 impl Section {
-    /// All sections, in the order in which `help` prints them.
+    /// All categories of console commands, in the order in which `help` prints them.
     pub(in crate::console) const ALL: [Self; 11] = [
         Self::Chain,
         Self::Contracts,
@@ -64,7 +64,7 @@ impl Section {
         Self::Console,
     ];
 
-    /// Returns the heading that `help` prints for this section.
+    /// Returns the heading that `help` prints for this category of commands.
     pub(in crate::console) const fn title(self) -> &'static str {
         match self {
             Self::Chain => "Chain and nodes",

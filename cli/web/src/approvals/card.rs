@@ -190,8 +190,8 @@ fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
     }
 }
 
-/// Renders the "Details" card with a change's id, number, subject and values, by which agencies confirm that they mean
-/// the same change.
+/// Renders the "Details" card with a governance change's id, sequence number, subject and values, by which agencies
+/// confirm that they mean the same change.
 pub(super) fn identity(cx: &Context, open: &Open<'_>) -> Markup {
     let approval = open.approval;
     let group = html! { a href={ "/network/groups/" (open.group.id) } { (ui::name(approval.group.as_str())) } };

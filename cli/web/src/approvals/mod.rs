@@ -24,8 +24,8 @@ use crate::ui::{self, Tone};
 use crate::{findings, t};
 use offer::Open;
 
-/// The maximum number of changes on one page of the list. It is low because each change has a row for every committee
-/// member.
+/// The maximum number of governance changes on one page of the list. It is low because each change has a row for every
+/// committee member.
 const CARDS_MAX: usize = 12;
 
 pub(crate) fn route(cx: &Context) -> Answer {
@@ -187,8 +187,8 @@ fn committees(cx: &Context) -> Markup {
     ui::card("committees", t!(cx, "Committees", "委员会"), list)
 }
 
-/// Renders the page of one pending change. If the URL requests a vote that the user can cast, the page includes the
-/// confirmation form.
+/// Renders the page of one pending governance change. If the URL requests a vote that the user can cast, the page
+/// includes the confirmation form.
 fn single(cx: &Context, id: ChangeId) -> Page {
     let Some(open) = Open::find(cx, id) else {
         let help = html! {

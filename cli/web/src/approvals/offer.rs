@@ -1,5 +1,5 @@
-//! Determines which votes the user can cast or withdraw on a pending change, and what prevents the others. This module
-//! performs no I/O.
+//! Determines which votes the user can cast or withdraw on a pending governance change, and what prevents the others.
+//! This module performs no I/O.
 
 use althing_cli::status::{Approval, GroupState, Verdict};
 use althing_governance::{ChangeId, ChangeRequest, GovernanceRefusal};
@@ -19,15 +19,15 @@ pub(super) struct Open<'a> {
     pub(super) consequences: Consequences,
 }
 
-/// An action offered to the user on a pending change: casting or withdrawing one agency's vote.
+/// An action offered to the user on a pending governance change: casting or withdrawing one agency's vote.
 #[derive(Clone, Copy)]
 pub(super) struct Offer<'a> {
     pub(super) agency: &'a AgencyName,
     pub(super) is_withdrawal: bool,
 }
 
-/// The reason why a local agency cannot vote although it is on the committee: the user may not read its key, the group
-/// is stalled, or the chain would reject the vote.
+/// The reason why a local agency cannot vote although it is on the governance committee: the user may not read its key,
+/// the group is stalled, or the chain would reject the vote.
 pub(super) enum VoteBlocker {
     NoRight,
     NoQuorum,
@@ -79,8 +79,8 @@ impl<'a> Open<'a> {
         })
     }
 
-    /// Returns the available action for each local agency on the committee: voting, or withdrawing a vote that it has
-    /// cast.
+    /// Returns the available action for each local agency on the governance committee: voting, or withdrawing a vote
+    /// that it has cast.
     pub(super) fn offers(&self) -> impl Iterator<Item = Offer<'a>> {
         let of = |agencies: &'a [AgencyName], is_withdrawal| {
             agencies.iter().map(move |agency| Offer { agency, is_withdrawal })
@@ -121,8 +121,8 @@ impl<'a> Open<'a> {
         self.blocker(cx, &offer).is_none().then_some(offer)
     }
 
-    /// Returns the name that the user must type to confirm a dangerous change, or `None` if no typed confirmation is
-    /// needed.
+    /// Returns the name that the user must type to confirm a dangerous governance change, or `None` if no typed
+    /// confirmation is needed.
     pub(super) fn name_to_type(&self, cx: &Context, offer: &Offer<'_>) -> Option<String> {
         let name = match &self.approval.ballot.as_ref()?.request {
             ChangeRequest::Role(node, _) => cx.status.node_by_id(node).map(|it| it.name.to_string()),
@@ -136,11 +136,11 @@ impl<'a> Open<'a> {
         is_needed.then(|| name.unwrap_or_else(|| self.approval.group.to_string()))
     }
 
-    /// Returns a token for the state that the confirmation form shows, so that an outdated form can be rejected.
+    /// Returns a token for the state that a vote's confirmation form shows, so that an outdated form can be rejected.
     ///
-    /// The token holds the number of sealers before and after the change, and the block of the agency's own vote. The
-    /// change's id already covers its subject, values, number and committee. Other agencies' votes are excluded, so
-    /// that several people can vote at the same time.
+    /// The token holds the number of sealers before and after the governance change, and the block of the agency's own
+    /// vote. The change's id already identifies its content and the voting committee. Other agencies' votes are
+    /// excluded, so that several people can vote at the same time.
     pub(super) fn footing(&self, cx: &Context, offer: &Offer<'_>) -> String {
         let voted_in = || {
             let subject = self.approval.ballot.as_ref()?.request.subject();

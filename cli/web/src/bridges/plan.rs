@@ -17,7 +17,7 @@ use super::view::View;
 use crate::t;
 use crate::words::Language;
 
-/// A deposit or withdrawal that the user entered in the form, after validation.
+/// A bridge deposit or withdrawal that the user entered in the form, after validation.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Order {
     pub origin: Side,

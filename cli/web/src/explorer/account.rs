@@ -19,7 +19,7 @@ use crate::words::{count, number};
 
 /// The code prefix that identifies an account that delegates to a contract (EIP-7702).
 const DELEGATION: [u8; 3] = [0xef, 0x01, 0x00];
-/// The maximum number of accounts shown in a list of managers or permitted writers.
+/// The maximum number of accounts shown in a list of those that may manage a contract, or write to a contract or table.
 const LISTED_MAX: usize = 12;
 
 #[derive(Deserialize)]

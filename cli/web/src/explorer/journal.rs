@@ -30,10 +30,11 @@ pub(super) struct Write {
 /// A cached list of the most recent writes to one system contract.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Journal {
-    /// The hash of the contract's latest transaction when the journal was read, used to detect new transactions.
+    /// The hash of the contract's latest transaction when this list of its writes was read, used to detect new
+    /// transactions.
     newest: Option<B256>,
     writes: Vec<Write>,
-    /// Whether the journal is incomplete, because older transactions were not read.
+    /// Whether this list of a contract's writes is incomplete, because older transactions were not read.
     pub is_cut: bool,
 }
 
@@ -45,11 +46,12 @@ impl Journal {
             .filter_map(|it| Some((&it.transaction, it.arguments.as_ref()?)))
     }
 
-    /// Returns the oldest registration of each address in the contract name service's journal, as transaction, name and
-    /// version.
+    /// Returns the oldest registration of each address among these writes to the contract name service, as transaction,
+    /// name and version.
     ///
-    /// The oldest is used so that a later registration cannot rename a contract. An incomplete journal yields nothing,
-    /// because an attacker could have pushed the true registration out of it with empty transactions.
+    /// The oldest is used so that a later registration cannot rename a contract. The result is empty if older
+    /// transactions were left unread, because an attacker could have hidden the true registration behind many empty
+    /// transactions.
     pub(super) fn registrations(&self) -> BTreeMap<Address, (&Summary, &str, &str)> {
         let mut oldest = BTreeMap::new();
         for (transaction, [name, version, target]) in self.writes() {
@@ -62,8 +64,8 @@ impl Journal {
         oldest
     }
 
-    /// Returns an up-to-date journal for `contract`, or `None` if it has no new transactions. Only the receipts of new
-    /// transactions are fetched.
+    /// Returns an up-to-date list of the recent writes to `contract`, or `None` if it has no new transactions. Only the
+    /// receipts of new transactions are fetched.
     pub(super) async fn updated(&self, chain: Chain<'_>, contract: Address) -> anyhow::Result<Option<Self>> {
         let newest = chain
             .list(Some(contract), None, 1)

@@ -35,7 +35,8 @@ struct Signed {
     input: Bytes,
     value: U256,
     nonce: U256,
-    /// The last block that may include the transaction. It is zero for Ethereum transactions, which have no such limit.
+    /// The last block that may include the transaction. It is zero for Ethereum-format transactions, which unlike
+    /// FISCO-format ones have no such limit.
     block_limit: U256,
 }
 

@@ -20,8 +20,9 @@ use super::yaml;
 /// The namespace assumed for manifests that have no `metadata.namespace`.
 const DEFAULT_NAMESPACE: &str = "default";
 
-/// Whether a draft is a whole manifest file or only one YAML document of it. A file that may contain a Secret is never
-/// shown in full, because these pages need only the session cookie and not the access key.
+/// Whether a proposed manifest edit shows a whole manifest file or only one YAML document of it. A file that may
+/// contain a Secret is never shown in full, because these pages are protected only by the session cookie, which servers
+/// on other ports of this host also receive.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Extent {
     File,
@@ -137,8 +138,8 @@ impl<'a> Sources<'a> {
         })
     }
 
-    /// Validates the objects that a draft adds or changes against the schemas and the operator's controllers. Returns
-    /// their error messages, or an empty list if the draft is valid.
+    /// Validates the objects that the proposed manifest edit `draft` adds or changes against the schemas and the
+    /// operator's controllers. Returns their error messages, or an empty list if the draft is valid.
     pub(super) fn check(&self, draft: &Draft, now: Timestamp) -> anyhow::Result<Vec<String>> {
         let file = SourceFile {
             name: draft.name(),
@@ -206,7 +207,7 @@ impl Draft {
         format!("{}{ending}", self.path.file_name().unwrap_or_default().display())
     }
 
-    /// Returns the `althing up` or `kubectl apply` command that applies the draft once it is saved.
+    /// Returns the `althing up` or `kubectl apply` command that applies the edited manifest once it is saved.
     pub(super) fn command(&self, status: &NamespaceStatus) -> String {
         let quoted = |path: &Path| {
             shlex::try_quote(&path.display().to_string())

@@ -1,4 +1,5 @@
-//! The forms for the entries of a Group's `spec.agreed`: the role of a node, and the seat of an agency.
+//! The forms for the entries of a Group's `spec.agreed`: the role of a node, and an agency's seat on the governance
+//! committee.
 
 use althing_cli::status::GroupState;
 use althing_crds::v1alpha1::{AgreedMember, AgreedSeat, Approval, MemberRole};
@@ -162,8 +163,8 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
     }
 }
 
-/// Describes which agencies vote automatically when a role change is applied, and whether it then passes. Votes already
-/// on the chain are counted too.
+/// Describes which agencies vote automatically when a manifest that changes a node's role is applied, and whether the
+/// change then passes. Votes already on the chain are counted too.
 fn voters(cx: &Context, sources: &Sources<'_>, target: &Target<'_>, request: ChangeRequest) -> Markup {
     let state = &target.chain.governance;
     let number = state.next_number(&request.subject());

@@ -35,10 +35,11 @@ pub(crate) enum GovernanceEvent {
         from: Role,
         to: Role,
     },
-    /// A change that had passed was set aside before it was completed. The string identifies the reason, such as
-    /// `Expired`.
+    /// A governance change that had passed its vote was abandoned before it was completed. The string identifies the
+    /// reason, such as `Expired`.
     Lapsed(ChangeId, String),
-    /// The committee restarted the group with new sealers after the block at this height.
+    /// Following a loss of quorum, the governance committee restarted the group with new sealers after the block at
+    /// this height.
     Recovered(u64),
     LeaseGranted(NodeId, Option<Timestamp>),
     LeaseEnded(NodeId),
@@ -108,7 +109,8 @@ fn event(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
     })
 }
 
-/// Decodes the change that a transaction votes for from its input, since events identify a change only by its hash.
+/// Decodes the governance change that a transaction votes for from its input, since events identify a change only by
+/// its hash.
 ///
 /// Returns `None` unless the transaction calls a system contract directly, because the input of any other contract
 /// proves nothing about the vote.

@@ -27,8 +27,8 @@ pub(super) type Position = (u64, u64);
 #[derive(Debug, Default)]
 pub(super) struct Excerpt {
     pub(super) records: Vec<Record>,
-    /// The decoded content of the changes that the page's events refer to, by id. A change is absent if no vote for it
-    /// could be decoded.
+    /// The decoded content of the governance changes that the page's events refer to, by id. A change is absent if no
+    /// vote for it could be decoded.
     pub(super) requests: BTreeMap<ChangeId, ChangeRequest>,
     /// The position before which the next, older page starts, or `None` if this page reaches block 0.
     pub(super) next: Option<Position>,
@@ -95,8 +95,8 @@ where
     Ok(found)
 }
 
-/// Looks up the content of each change in `shown` by decoding one transaction that voted for it. Changes that cannot be
-/// decoded are omitted, and pages show their id instead.
+/// Looks up the content of each governance change in `shown` by decoding one transaction that voted for it. Changes
+/// that cannot be decoded are omitted, and pages show their id instead.
 async fn requests<F>(ask: impl Fn(Value) -> F, shown: &[Record], height: u64) -> BTreeMap<ChangeId, ChangeRequest>
 where
     F: Future<Output = anyhow::Result<Value>>,

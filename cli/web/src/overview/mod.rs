@@ -14,7 +14,7 @@ use crate::recent::Recent;
 use crate::ui::{self, Tone};
 use crate::{bridges, certificates, change, findings, network, states, t, words};
 
-/// The maximum number of pending changes that the Overview page lists. The Approvals page shows all of them.
+/// The maximum number of pending governance changes that the Overview page lists. The Approvals page shows all of them.
 const WAITING_MAX: usize = 4;
 
 pub(crate) fn page(cx: &Context) -> Page {

@@ -24,8 +24,8 @@ const PERIOD: Duration = Duration::from_millis(500);
 /// The interval after which pages are refreshed even if the status is unchanged, because their charts and relative
 /// times depend on the clock.
 const TICK: Duration = Duration::from_secs(5);
-/// How long a poll may take before pages report a failure. It exceeds [`TICK`], so the late result is always published
-/// when it arrives.
+/// How long a poll may take before pages report a failure. It exceeds [`TICK`], after which even an unchanged status is
+/// published, so a late result always replaces the failure notice.
 const LATE: Duration = Duration::from_secs(8);
 /// How long polling continues after the last request or subscriber, before it pauses.
 const LINGER: Duration = Duration::from_secs(10);

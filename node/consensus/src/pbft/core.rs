@@ -187,8 +187,8 @@ impl Pbft {
         self.leader_of(self.round.slot.view)
     }
 
-    /// Returns whether this node votes at the current height: it is a sealer, and is not abstaining after the loss of
-    /// its vote log.
+    /// Returns whether this node votes at the current height: it is a sealer, and has not suspended voting after the
+    /// loss of its vote log.
     pub(super) fn may_vote(&self) -> bool {
         let abstains = self
             .abstain_through

@@ -100,8 +100,8 @@ pub enum Message {
 }
 
 impl RoundChange {
-    /// Returns the hash that stands for this round change in its signed [`super::Tag`]: the hash of the claimed view
-    /// and block, or zero without a claim.
+    /// Returns the hash that stands for this round change in its signed [`super::Tag`]: the hash of the view and block
+    /// that the sender last prepared, or zero if it has prepared none.
     pub fn subject(&self, hash: HashFn) -> B256 {
         match self.claim {
             None => B256::ZERO,

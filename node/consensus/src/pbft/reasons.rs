@@ -10,12 +10,15 @@ use crate::WorkReason;
 /// The maximum number of pending transactions that are tracked as reasons to run the round timer. One is enough to run
 /// it.
 pub const WAITING_MAX: usize = 16;
-/// A transaction stops running the round timer after this many heights that had a local timeout and were decided without it. It is then
-/// probably executable on this node only, and would cause empty blocks indefinitely. Timeouts count per height, not per view: a view
-/// without a decision indicates a faulty leader or network, and the timer must still run if the next leader fails too.
+/// The number of heights that may time out on this node and be decided without a pending transaction, before that
+/// transaction stops keeping the round timer running. It is then probably executable on this node only, and would cause
+/// empty blocks indefinitely.
+///
+/// Timeouts count per height, not per view: a view without a decision indicates a faulty leader or network, and the
+/// timer must still run if the next leader fails too.
 pub const TIMEOUTS_MAX: u8 = 3;
 
-/// The reasons to produce a block that the host has currently turned on.
+/// The reasons to produce a block that currently apply, such as pending transactions or a due heartbeat block.
 #[derive(Debug, Default)]
 pub(super) struct WorkReasons {
     is_released: bool,
@@ -62,8 +65,8 @@ impl WorkReasons {
         self.full
     }
 
-    /// Returns whether this node expects a block from the leader: a heartbeat is due, or a forwarded transaction is
-    /// pending and has seen fewer than `TIMEOUTS_MAX` timeouts.
+    /// Returns whether this node expects a block from the leader: an idle group's heartbeat block is due, or a
+    /// forwarded transaction is pending and has seen fewer than `TIMEOUTS_MAX` timeouts.
     pub(super) fn wait_for_leader(&self) -> bool {
         self.heartbeat || self.waiting.values().any(|timeouts| *timeouts < TIMEOUTS_MAX)
     }

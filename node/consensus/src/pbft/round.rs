@@ -96,13 +96,13 @@ impl Round {
 /// ahead of the commit of the first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Build {
-    /// A block may be requested.
+    /// The leader may request a new block to be built.
     #[default]
     Open,
     /// A block is being built.
     Running,
-    /// A block is being built, and may miss work that has arrived since.
+    /// A block is being built, and may miss transactions that have arrived since the build began.
     Outdated,
-    /// The build has ended; only new work allows another.
+    /// The block build has ended. Another may start only for a new reason, such as new transactions.
     Ended,
 }

@@ -85,8 +85,9 @@ impl RoundChanges {
         views.get(sealers.checked_sub(1)?).copied()
     }
 
-    /// Builds the justification for a proposal in this view from its round changes that either claim nothing or have a proven claim on an
-    /// available block. Returns `None` below quorum.
+    /// Collects the round changes for `view` that justify the new leader's proposal, or returns `None` if fewer than
+    /// `quorum` are usable. One is usable if it names no prepared block, or if this node has both that block and its
+    /// prepared certificate.
     pub(super) fn justify(&self, view: u64, quorum: usize, candidates: &Candidates) -> Option<Justification> {
         let is_available = |block: &B256| candidates.get(block).is_some();
         // Unproven claims are skipped, not awaited: a Byzantine sealer could otherwise stall the view by withholding a proof.

@@ -78,15 +78,15 @@ impl Pbft {
         }
     }
 
-    /// Returns the minimum round timeout for a connected Aura leader, in milliseconds: a whole step plus a grace
-    /// period, which suffices even if its clock is a step behind. Returns 0 in plain PBFT.
+    /// Returns the minimum round timeout for a connected Aura leader, in milliseconds: a whole step (time slot) plus a
+    /// grace period, which suffices even if its clock is a step behind. Returns 0 in plain PBFT.
     pub(super) fn turn_ms(&self) -> u64 {
         let grace_ms = self.settings.timeout_ms_absent;
         self.settings.steps.map_or(0, |steps| steps.duration_ms() + grace_ms)
     }
 
-    /// Returns the reason to refuse a new Aura block whose time is in another sealer's step, or in a step too far
-    /// ahead. Only a voter can check these two rules; [`Steps::check`] has the others.
+    /// Returns the reason to refuse a new Aura block whose time is in another sealer's step (time slot), or in a step
+    /// too far ahead. Only a voter can check these two rules; [`Steps::check`] has the others.
     pub(super) fn off_schedule(&self, proposal: &Proposal) -> Option<Refusal> {
         let steps = self.settings.steps?;
         let step = steps.at(proposal.candidate.unix_ms);

@@ -41,7 +41,7 @@ impl Pbft {
     }
 
     /// Sets the height through which this node must not vote, from `start` or else from the vote log. A new value is
-    /// logged before anything else, so that the abstention survives a restart.
+    /// logged before anything else, so that the restriction survives a restart.
     fn restore_abstention(&mut self, start: &Start) {
         let logged = Record::abstention(&start.log);
         self.abstain_through = start.abstain_through.or(logged);
@@ -155,7 +155,7 @@ impl Pbft {
         }
     }
 
-    /// Keeps a candidate without executing it yet.
+    /// Stores a proposed block without executing it yet.
     pub(super) fn hold(&mut self, candidate: &Candidate, view: u64) {
         let needed = self.round.needed();
         if let Some(evicted) = self.round.candidates.keep(candidate, view, &needed) {
@@ -172,7 +172,7 @@ impl Pbft {
         }
     }
 
-    /// Requests the execution of a stored candidate, at most once.
+    /// Requests the execution of a stored proposed block, at most once.
     pub(super) fn execute(&mut self, block: B256) {
         self.out.extend(self.round.candidates.execute(&block));
     }

@@ -48,7 +48,8 @@ impl Phase {
 /// The fields that a sealer's signature on a PBFT message covers, besides the domain separator (spec/ledger.md 3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tag {
-    /// The signing domain: [`crate::Domains::at`] of the height, normally the genesis hash.
+    /// The value that binds the signature to one chain and branch: [`crate::Domains::at`] of the height, normally the
+    /// genesis hash.
     pub genesis: B256,
     pub height: u64,
     pub view: u64,

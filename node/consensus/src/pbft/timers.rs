@@ -183,10 +183,10 @@ impl Pbft {
 
     /// Returns the timeout of the current round, in milliseconds.
     ///
-    /// If the leader is disconnected or missed its last turn, the timeout is short until a proposal arrives, so that a
-    /// dead sealer does not cost a full timeout at every n-th height. Local information suffices, because timeouts do
-    /// not affect safety. This applies only to the first rotation of leaders, so that a slow network eventually gets
-    /// enough time.
+    /// If the leader is disconnected or timed out when it last led, the timeout is short until a proposal arrives, so
+    /// that a dead sealer does not cost a full timeout at every n-th height. Local information suffices, because
+    /// timeouts do not affect safety. This applies only to the first rotation of leaders, so that a slow network
+    /// eventually gets enough time.
     fn round_ms(&self) -> u64 {
         let view = self.round.slot.view;
         let full = self.settings.round_ms(view);

@@ -49,13 +49,13 @@ pub(super) enum Role {
 /// The state of the leader's request to build a block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Build {
-    /// A block may be requested: no build has run since new work last arrived.
+    /// The leader may request a block: no build has run since the last new reason for one, such as new transactions.
     #[default]
     Open,
     Running,
-    /// A build is running, and may miss work that has arrived since it began.
+    /// A block is being built, and may miss transactions that have arrived since the build began.
     Outdated,
-    /// The last build produced no block. Only new work allows another.
+    /// The last build produced no block. Another may start only for a new reason, such as new transactions.
     Ended,
 }
 
@@ -246,8 +246,9 @@ impl Raft {
         self.early.push(message);
     }
 
-    /// Turns a reason to build a block on or off. `WorkReason::Waiting` is ignored: followers need not watch individual
-    /// transactions, because a Raft leader that cannot build resigns by itself.
+    /// Records whether a reason to build a block, such as pending transactions, currently applies.
+    /// `WorkReason::Waiting` is ignored: followers need not watch individual transactions, because a Raft leader that
+    /// cannot build resigns by itself.
     fn on_work(&mut self, reason: WorkReason, on: bool) {
         if !on || matches!(reason, WorkReason::Waiting(_)) {
             self.work.remove(&reason);
@@ -275,11 +276,12 @@ impl Raft {
         self.head.height.saturating_add(1)
     }
 
-    /// Returns the highest term that is accepted in a message at the current height.
+    /// Returns the highest Raft term that is accepted in a message at the current height. The limit grows with the
+    /// height, and is higher for the first block after a recovery from quorum loss.
     ///
-    /// A node that is behind still trusts the sealers of its old height. The limit keeps them from using up the terms
-    /// of a later height, or those of a recovery. A limit based on the head's term would not work, because the term
-    /// need not have grown since.
+    /// A lagging node still trusts sealers that may have been removed since. The limit keeps them from pushing its term
+    /// so high that none is left for later elections. A limit based on the last block's term would not work, because
+    /// the term need not have grown since their removal.
     fn term_max(&self) -> u64 {
         let is_recovered = self
             .domains
@@ -305,9 +307,9 @@ impl Raft {
         }
     }
 
-    /// Returns whether this node may vote: it is a sealer, is not abstaining, and has no logged acknowledgement above
-    /// the current height. Such a record shows that the ledger was lost, so the records of the current height may have
-    /// been pruned.
+    /// Returns whether this node may vote: it is a sealer, has not suspended voting because of lost votes, and has no
+    /// logged acknowledgement above the current height. Such a record shows that the ledger was lost, so the records of
+    /// the current height may have been pruned.
     pub(super) fn may_vote(&self) -> bool {
         self.sealers.contains(&self.me) && self.next_height() > self.abstain_through && self.log.is_empty()
     }

@@ -28,8 +28,8 @@ impl Raft {
 
     /// Starts the election timer if this node may vote and knows no leader. Returns whether it did.
     ///
-    /// A new group holds its first election only when a block is needed, so that until then every sealer can establish
-    /// that nobody has voted yet (ADR 0007).
+    /// A new group holds its first election only when a block is needed, because a sealer with an empty vote log must
+    /// first hear from its peers that nobody has voted yet, to rule out that it has lost votes (ADR 0007).
     pub(super) fn rule_await_turn(&mut self) -> bool {
         let is_due = !self.deadlines.contains_key(&Timer::Round)
             && matches!(self.role, Role::Waiting)

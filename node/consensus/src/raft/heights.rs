@@ -166,11 +166,11 @@ impl Raft {
         due.into_iter().for_each(|message| self.on_message(message));
     }
 
-    /// When an abstention ends, gives up this node's vote in every term in which it may have voted before it lost its
-    /// vote log.
+    /// Prevents a double vote when this node resumes voting after losing its vote log, by marking its election vote as
+    /// used in every term up to one above the last block's.
     ///
-    /// Such an election had the pre-votes of a majority, which entered the preceding term. One of those sealers has
-    /// since signed a certificate, so the lost vote was at most one term above the head's.
+    /// No lost vote can be in a higher term. An election needs the pre-votes of a majority, which has then entered the
+    /// preceding term, and one of those sealers has since signed a commit certificate.
     fn cover_lost_votes(&mut self) {
         if (self.term.abstained + 1..=self.head.height).contains(&self.abstain_through) {
             self.term.spent = self.term.spent.max(self.head_term.saturating_add(1));

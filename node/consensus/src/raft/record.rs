@@ -18,7 +18,8 @@ pub(super) struct Term {
     /// The highest term in which this node has used or given up its vote. It never repeats a vote, so the candidate
     /// need not be stored.
     pub(super) spent: u64,
-    /// The final height of the last abstention for which `spent` was raised to cover votes that may have been lost.
+    /// The last height of the latest period without voting (after a loss of the vote log) for which `spent` has been
+    /// raised to cover the lost votes. It ensures that this happens once per period.
     pub(super) abstained: u64,
 }
 

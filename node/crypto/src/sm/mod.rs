@@ -21,7 +21,7 @@ use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureEr
 /// The default signer identifier that SM2 hashes into every signature (GM/T 0009), as FISCO uses it.
 const IDENTITY: &str = "1234567812345678";
 
-/// The parameters of the SM2 curve, which the SM edition uses for both account and node keys.
+/// The parameters of the SM2 curve, which the SM cryptographic edition uses for both account and node keys.
 const SM2: CurveParameters = CurveParameters {
     name: SM2_NAME,
     order: SM2_ORDER,

@@ -8,7 +8,7 @@ use crate::curve::{CurveParameters, SECP256K1_NAME, SECP256K1_ORDER, SECP256K1_P
 use crate::signature::PARITY;
 use crate::{AccountKey, AccountSignature, SignatureError, Signer};
 
-/// The parameters of secp256k1, the curve of account keys in the standard edition.
+/// The parameters of secp256k1, the curve of account keys in the standard cryptographic edition.
 pub(crate) const SECP256K1: CurveParameters = CurveParameters {
     name: SECP256K1_NAME,
     order: SECP256K1_ORDER,

@@ -14,7 +14,8 @@ use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureEr
 use account::SECP256K1;
 use node::P256;
 
-/// The suite of the standard edition: Keccak-256, secp256k1 account keys, P-256 node keys and AES-256-GCM.
+/// The suite of the standard cryptographic edition: Keccak-256, secp256k1 account keys, P-256 node keys and
+/// AES-256-GCM.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StandardSuite;
 

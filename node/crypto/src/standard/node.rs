@@ -8,7 +8,7 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 use crate::curve::{CurveParameters, P256_NAME, P256_ORDER, P256_PRIME, coordinates, uncompressed};
 use crate::{NodeKey, SignatureError};
 
-/// The parameters of P-256, the curve of node keys in the standard edition.
+/// The parameters of P-256, the curve of node keys in the standard cryptographic edition.
 pub(crate) const P256: CurveParameters = CurveParameters {
     name: P256_NAME,
     order: P256_ORDER,

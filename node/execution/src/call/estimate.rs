@@ -31,7 +31,8 @@ pub enum GasEstimate {
         /// The FISCO status code ([`crate::status`]), which distinguishes an ordinary revert from a missing permission.
         status: u32,
     },
-    /// The transaction halts for a reason that more gas would not fix, such as the work limit.
+    /// The transaction halts for a reason that more gas would not fix, such as the limit on work (metered execution
+    /// time).
     Halt(Halt),
 }
 

@@ -31,7 +31,7 @@ use crate::transaction::{intrinsic_gas_of, reason};
 use crate::work::Excess;
 use crate::{BlockContext, InvalidReason, Rules};
 
-/// The state, block and bounds of a call.
+/// The inputs of a read-only call: the state and block on which it runs, their overrides, and its limits.
 #[derive(Clone, Copy)]
 pub struct CallContext<'a> {
     /// The rules of the block's protocol version.
@@ -140,7 +140,7 @@ pub enum CallError {
 }
 
 /// Executes a read-only call (`eth_call`). The nonce, the sender's code and fees are not checked, and `GASPRICE`
-/// returns 0. A call has a higher work limit than a transaction.
+/// returns 0. A call has a higher limit on work (metered execution time) than a transaction.
 ///
 /// # Errors
 ///
@@ -187,7 +187,8 @@ fn block_env(context: &CallContext<'_>) -> BlockEnv {
     block
 }
 
-/// Runs a request once under the work limit of a transaction, and returns its result and the state that it accessed.
+/// Runs a request once under the limit on the work (metered execution time) of a transaction, and returns its result
+/// and the state that it accessed.
 fn run(
     context: &CallContext<'_>,
     request: &CallRequest,
@@ -198,7 +199,8 @@ fn run(
     run_within(context, request, access_list, gas, work)
 }
 
-/// Runs a request once under the given gas and work limits, and returns its result and the state that it accessed.
+/// Runs a request once under the given gas and limits on work (metered execution time), and returns its result and the
+/// state that it accessed.
 fn run_within(
     context: &CallContext<'_>,
     request: &CallRequest,

@@ -8,11 +8,12 @@ use althing_types::{Address, RecoveredTransaction, StateReader};
 
 use crate::system::{Declaration, canonical};
 
-/// A cache of the conflict keys that functions have declared in the parent's state, by contract and selector.
+/// A cache of the functions' declared conflict keys (the arguments that show whether two calls use the same state), by
+/// contract and selector. They are read from the parent block's state.
 pub(super) type Declarations = HashMap<(Address, [u8; 4]), Option<Declaration>>;
 
 /// Divides `window` into batches of about `size` transactions, each given as ascending indexes. Transactions that share
-/// a conflict key go into the same batch.
+/// a conflict key (a value that suggests that they use the same state) go into the same batch.
 ///
 /// The keys are those that the called function has declared, or else the sender of an Ethereum transaction. A FISCO
 /// transaction's sender is not a key, because one account often signs for a whole application.
@@ -66,8 +67,8 @@ pub(super) fn batches(
     batches
 }
 
-/// Returns the declaration of which arguments of a function are conflict keys. For the built-in DagTransfer contract,
-/// they are the user names.
+/// Returns the declaration of which arguments of a function are conflict keys, which show whether two calls use the
+/// same state. For the built-in DagTransfer contract, they are the user names.
 fn declaration_of(parent: &dyn StateReader, contract: Address, selector: [u8; 4]) -> Option<Declaration> {
     if contract != DAG_TRANSFER {
         return Declaration::find(parent, contract, selector);

@@ -20,14 +20,14 @@ use crate::{BlockContext, Rules};
 /// The memory limit of a speculative execution in bytes, chosen so that all threads together use about as much as one
 /// ordinary transaction. A transaction that needs more runs serially.
 const MEMORY_BYTES_MAX: usize = 4 << 20;
-/// The work that must be left after a speculative execution for its result to be kept.
+/// The work (metered execution time) that a speculative execution must leave unspent for its result to be kept.
 ///
-/// Speculation has a lower work limit than serial execution. This affects the result only if almost no work is left:
-/// after exceeding the limit, or after a precompiled contract failed with all the gas that the remaining work allowed
-/// (`precompiles`).
+/// Speculation has a lower work limit than serial execution. The results can differ only if it exceeded that limit, or
+/// if the limit capped the gas of a precompiled contract that then failed (`precompiles::run`). Both cases leave almost
+/// no work.
 const WORK_LEFT_MIN: u64 = 1_000;
 
-/// The inputs that all threads share while they execute one window of transactions speculatively.
+/// The inputs that all threads share while they execute a block's next transactions speculatively.
 pub(super) struct Task<'t> {
     pub(super) rules: &'t Rules,
     pub(super) block: &'t BlockContext,
@@ -38,18 +38,19 @@ pub(super) struct Task<'t> {
     pub(super) window: &'t [&'t RecoveredTransaction],
     pub(super) batches: &'t [Vec<usize>],
     pub(super) next_batch: AtomicUsize,
-    /// The work limit of each thread, which is at most that of one transaction.
+    /// The limit on the work (metered execution time) of each thread, which is at most that of one transaction.
     pub(super) budget: u64,
-    /// The mean work of the block's transactions so far, used as an estimate for the next.
+    /// The mean work (metered execution time) of the block's transactions so far, used as an estimate for the next.
     pub(super) mean: u64,
 }
 
 /// The results and resource use of one thread's speculative executions.
 #[derive(Default)]
 pub(super) struct Lane {
-    /// The thread's speculative executions, each with the transaction's index in the window.
+    /// The thread's speculative executions, each with the transaction's index among those scheduled together.
     pub(super) runs: Vec<(usize, Run)>,
-    /// The total work of the thread's executions, plus an equivalent for the code that they loaded.
+    /// The total work (metered execution time) of the thread's executions, plus an equivalent for the code that they
+    /// loaded.
     pub(super) work: u64,
     pub(super) time: Duration,
 }
@@ -218,11 +219,12 @@ impl Known {
     }
 }
 
-/// The state that a speculative execution sees: its batch's writes, then the block's changes so far, then the parent's
-/// state.
+/// The state that a speculative execution sees: the writes of earlier transactions in its batch (a sequence run on one
+/// thread), then the block's changes so far, then the parent's state.
 struct View<'t> {
     task: &'t Task<'t>,
-    /// The values that the current batch has read or written. Only one thread uses this lock.
+    /// The values that the current batch of speculatively executed transactions has read or written. Only one thread
+    /// uses this lock.
     known: Mutex<Known>,
 }
 
@@ -231,8 +233,8 @@ impl View<'_> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sets the sender's nonce to `nonce` in this view, because its earlier transactions may run in other batches. The
-    /// assumption is validated later, like every other read.
+    /// Assumes, for a speculative execution, that the sender's nonce is `nonce`, because its earlier transactions may
+    /// run on other threads. Like every other read, the assumption is validated before the result is used.
     fn assume_nonce(&self, sender: Address, nonce: u64) {
         if let Ok(account) = self.account(&sender).map(|account| account.unwrap_or(NO_ACCOUNT))
             && account.nonce != nonce
@@ -245,7 +247,8 @@ impl View<'_> {
     /// Reads an account as the block has left it so far.
     ///
     /// Fails, which abandons the speculation, if the block has created or destroyed the account or changed its code.
-    /// Such code does not count as loaded, and a new contract has no stored slots; speculation implements neither rule.
+    /// Only serial execution implements the rules for these cases: new code is exempt from the limit on loaded code,
+    /// and a new contract's storage starts empty.
     fn account_of_block(&self, address: &Address) -> Result<Option<Account>, StateError> {
         let Task { journal, cache, .. } = self.task;
         let Some(account) = journal.get(address) else {
@@ -286,8 +289,8 @@ impl StateReader for View<'_> {
         })
     }
 
-    /// Returns the code or table row with this hash. The read is not recorded, because validating the account or slot
-    /// that holds the hash covers it.
+    /// Returns the code or table row with this hash. The read needs no conflict check: the hash determines the
+    /// contents, and the account or slot that holds the hash is checked.
     fn code(&self, hash: &B256) -> Result<Bytes, StateError> {
         let written = self.known().values.get(hash).cloned();
         written.map_or_else(|| self.task.cache.value(hash), Ok)

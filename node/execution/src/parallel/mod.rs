@@ -31,14 +31,15 @@ pub use self::workers::Workers;
 use crate::evm::Machine;
 use crate::{BlockContext, Rules};
 
-/// The number of transactions per thread in a block's first round of speculation. Later rounds grow up to `WINDOW_MAX`.
+/// The number of transactions per thread that a block's first pass of speculative parallel execution covers. Later
+/// passes grow up to `WINDOW_MAX`.
 const WINDOW_FIRST: usize = 16;
 const WINDOW_MAX: usize = 256;
-/// The minimum expected work for which speculation is worthwhile, about a dozen token transfers. Less would finish
-/// before another thread has woken up.
+/// The minimum expected work (metered execution time) for which speculation is worthwhile, about a dozen token
+/// transfers. Less would finish before another thread has woken up.
 const WINDOW_WORK_MIN: u64 = 400_000;
-/// The target number of batches per thread. With several each, the other threads can take over the share of one that
-/// starts late.
+/// The target number of transaction batches per thread in parallel execution. With several each, the other threads can
+/// take over the share of one that starts late.
 const BATCHES_OF_THREAD: usize = 8;
 
 /// Statistics on the parallel execution of one block. Durations are processor time.
@@ -54,7 +55,7 @@ pub struct ParallelReport {
     pub elsewhere: Duration,
 }
 
-/// A view of a partly executed block, with its number of transactions and its work so far.
+/// A view of a partly executed block, with its number of transactions and its work (metered execution time) so far.
 pub(crate) struct Progress<'b, 'a> {
     pub(crate) rules: &'b Rules,
     pub(crate) block: &'b BlockContext,
@@ -69,12 +70,12 @@ pub(crate) struct Speculator<'a> {
     declarations: Declarations,
     /// The hash, sender and speculative result of each scheduled transaction that the block has not reached yet.
     window: VecDeque<(B256, Address, Option<Run>)>,
-    /// For each thread, the work of its speculative results that have not been used so far. Empty between rounds of
-    /// speculation.
+    /// For each thread, the work (metered execution time) of its speculative results that have not been used so far.
+    /// Empty between rounds of speculation.
     unused: Vec<u64>,
     adopted_work: u64,
-    /// The work that each thread may spend in a round of speculation. After each round, the largest amount that a
-    /// thread wasted is deducted, which bounds the delay to the block.
+    /// The work (metered execution time) that each thread may spend in a round of speculation. After each round, the
+    /// largest amount that a thread wasted is deducted, which bounds the delay to the block.
     credit: u64,
     /// The maximum number of transactions in the next round of speculation.
     size: usize,
@@ -198,8 +199,8 @@ impl<'a> Speculator<'a> {
         self.report
     }
 
-    /// Adjusts the size of the next round of speculation to how much of the last round's work was used. Larger rounds
-    /// spend less time waiting for threads, but have more conflicts.
+    /// Adjusts the size of the next round of speculation to how much of the last round's work (metered execution time)
+    /// was used. Larger rounds spend less time waiting for threads, but have more conflicts.
     fn close_window(&mut self) {
         let Some(longest) = self.unused.iter().max() else {
             return;

@@ -82,8 +82,8 @@ pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
 }
 
 impl Speculation {
-    /// Applies this speculative result to the block's journal, and returns its receipt, work and memory use. Returns
-    /// `None` and changes nothing if serial execution might give a different result.
+    /// Applies this speculative result to the block's journal, and returns its receipt, work (metered execution time)
+    /// and memory use. Returns `None` and changes nothing if serial execution might give a different result.
     pub(crate) fn adopt(self, journal: &mut Journal<StateCache<'_>>, work_left: u64) -> Option<(Receipt, u64, usize)> {
         let state = &mut journal.inner.state;
         let cache = &mut journal.database;
@@ -129,8 +129,8 @@ impl Speculation {
 
     /// Returns whether every value that the speculation read is still current.
     ///
-    /// The journal never drops entries of an ordinary account, so a key that it lacks has had the parent block's value
-    /// throughout.
+    /// `state` holds the accounts and slots that the block has accessed. One that it lacks still has the parent block's
+    /// value, so the read is valid unless it was a prediction of another transaction's write.
     fn reads_hold(&self, state: &EvmState) -> bool {
         let account_holds = |used: &AccountUse| match state.get(&used.address) {
             Some(account) => plain(account) == Some(used.seen.value.unwrap_or(NO_ACCOUNT)),

@@ -89,8 +89,8 @@ impl Table {
         self.admits_at(storage, self.index_slot(account), height)
     }
 
-    /// Returns whether the account whose [`Self::index_slot`] is `place` may write at `height`, because it is listed or
-    /// the list is empty.
+    /// Returns whether the account whose [`Self::index_slot`] is `place` may write at `height`. It may if its entry in
+    /// this list of writers has taken effect, or if the list is empty or not yet in effect.
     pub(super) fn admits_at<W: StorageReader>(
         self,
         storage: &mut W,
@@ -105,7 +105,8 @@ impl Table {
         Ok(!place.is_zero() && number_in(place, 1) <= height)
     }
 
-    /// Returns whether `account` is listed, even if its entry is not in effect yet.
+    /// Returns whether `account` is on this list of permitted accounts, even if it was added in this block and so is
+    /// permitted only from the next.
     pub(super) fn has<W: StorageReader>(self, storage: &mut W, account: Address) -> Result<bool, W::Error> {
         Ok(!storage.read(PERMISSION, self.index_slot(account))?.is_zero())
     }

@@ -16,7 +16,8 @@ use super::storage::{Storage, StorageReader, slot_of};
 /// The slot with the number of frozen accounts. While it is zero, a check reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;
 
-/// The operators, frozen accounts and permissions before a governance call, kept to find out what the call changed.
+/// The operator accounts (permitted deployers), frozen accounts and permissions before a governance call, kept to find
+/// out what the call changed.
 pub(super) struct AccountSnapshot {
     operators: BTreeSet<Address>,
     frozen: BTreeSet<Address>,
@@ -32,7 +33,8 @@ impl AccountSnapshot {
         }
     }
 
-    /// Updates the index with the differences between this snapshot and `governance`.
+    /// Updates the per-account storage slots that permission checks read, with the differences between this earlier
+    /// copy and `governance`.
     pub(super) fn write_changes(
         &self,
         storage: &mut Storage<'_, '_>,
@@ -58,7 +60,7 @@ fn frozen_slot(account: Address) -> U256 {
     slot_of(&[account.as_slice()])
 }
 
-/// Returns whether the committee has frozen `account`, so that its transactions are denied.
+/// Returns whether the governance committee has frozen `account`, so that its transactions are denied.
 pub(super) fn is_frozen<W: StorageReader>(storage: &mut W, account: Address) -> Result<bool, W::Error> {
     if storage.read(CHAIN_GOVERNANCE, FROZEN_COUNT)?.is_zero() {
         return Ok(false);
@@ -66,7 +68,7 @@ pub(super) fn is_frozen<W: StorageReader>(storage: &mut W, account: Address) -> 
     Ok(!storage.read(CHAIN_GOVERNANCE, frozen_slot(account))?.is_zero())
 }
 
-/// Adds an operator to, or removes it from, FISCO's lists of accounts that may deploy contracts and write to the name
+/// Adds `account` to, or removes it from, FISCO's lists of accounts that may deploy contracts and write to the name
 /// service.
 fn write_operator(storage: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), ContractError> {
     for table in [DEPLOY_TABLE, CNS_TABLE].map(Table::named) {

@@ -9,7 +9,7 @@ pub const CRYPTO: Address = address!("0000000000000000000000000000000000005006")
 /// The address of Althing's governance contract, whose storage holds the group's governance state.
 pub const GOVERNANCE: Address = abi::ADDRESS;
 
-/// The addresses of FISCO's contracts for gas charging and working sealers, which are not implemented. Block 0 has
+/// The addresses of FISCO's contracts for gas charging and sealer rotation, which are not implemented. Block 0 has
 /// placeholder code for them in every protocol version, so this list must not change.
 pub(super) const RESERVED: [Address; 2] = [
     address!("0000000000000000000000000000000000001009"),

@@ -20,11 +20,12 @@ impl From<StateError> for ContractError {
     }
 }
 
-/// The gas and work available to one call of a system contract. Operations are charged in advance, unless their cost is
-/// known only afterwards.
+/// The gas and work (metered execution time) available to one call of a system contract. Operations are charged in
+/// advance, unless their cost is known only afterwards.
 pub(super) struct Budget {
     pub(super) gas_left: u64,
-    /// The work charged so far. It is above `work_max` once the transaction has exceeded its work limit.
+    /// The work (metered execution time) charged so far. It is above `work_max` once the transaction has exceeded its
+    /// work limit.
     pub(super) work_used: u64,
     work_max: u64,
 }
@@ -38,20 +39,20 @@ impl Budget {
         }
     }
 
-    /// Charges `cost` as both gas and work. Fails if either is exhausted.
+    /// Charges `cost` as both gas and work (metered execution time). Fails if either is exhausted.
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         self.charge_apart(cost, cost)
     }
 
-    /// Charges `cost` as gas and work for an operation that has already been done. The work counts even if the gas runs
-    /// out, so a caller that catches the failure cannot repeat the operation for free.
+    /// Charges `cost` as gas and work (metered execution time) for an operation that has already been done. The work
+    /// counts even if the gas runs out, so a caller that catches the failure cannot repeat the operation for free.
     pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
         self.charge_apart(0, cost)?;
         self.charge_apart(cost, 0)
     }
 
-    /// Charges separate amounts of gas and work. Gas is charged first: if it runs out, the operation is not performed,
-    /// so no work is counted.
+    /// Charges separate amounts of gas and work (metered execution time). Gas is charged first: if it runs out, the
+    /// operation is not performed, so no work is counted.
     pub(super) fn charge_apart(&mut self, gas: u64, work: u64) -> Result<(), ContractError> {
         const EXHAUSTED: ContractError = ContractError::Halt(InstructionResult::PrecompileOOG);
         self.gas_left = self.gas_left.checked_sub(gas).ok_or(EXHAUSTED)?;

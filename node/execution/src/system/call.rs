@@ -12,7 +12,8 @@ use super::budget::{Budget, ContractError};
 use super::storage::{AddressKind, Storage, address_kind};
 use crate::host::Host;
 
-/// The base cost, as both gas and work, of calling a system contract that charges separately for each storage access.
+/// The base cost, as both gas and work (metered execution time), of calling a system contract that charges separately
+/// for each storage access.
 pub(super) const CALL_GAS: u64 = 400;
 
 /// The definition of a system contract: its address, ABI, base cost and implementation.
@@ -20,8 +21,8 @@ pub(super) struct Contract {
     pub address: Address,
     /// The signatures of the contract's functions, from which their SM3 selectors are computed.
     pub interfaces: &'static [&'static [&'static str]],
-    /// Returns the cost, as both gas and work, that is charged for an input before `run`. Copying the input is charged
-    /// separately.
+    /// Returns the cost, as both gas and work (metered execution time), that is charged for an input before `run`.
+    /// Copying the input is charged separately.
     pub gas: fn(&[u8]) -> u64,
     /// Executes a call. The input's selector has already been converted to its Keccak-256 form.
     pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, ContractError>,
@@ -65,7 +66,7 @@ pub(super) struct Call<'b, 'a> {
 }
 
 impl<'a> Call<'_, 'a> {
-    /// Charges `cost` as both gas and work. Call this before the operation that it pays for.
+    /// Charges `cost` as both gas and work (metered execution time). Call this before the operation that it pays for.
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         self.budget.charge(cost)
     }
@@ -95,8 +96,9 @@ impl<'a> Call<'_, 'a> {
         self.context.tx().caller()
     }
 
-    /// Returns the account that acts as a committee member in this call: the transaction's signer. Fails if the call
-    /// came through another contract (ADR 0068), except in a group without a committee, where any account may decide.
+    /// Returns the account that acts as a governance committee member in this call: the transaction's signer. Fails if
+    /// the call came through another contract (ADR 0068), except in a group without a committee, where any account may
+    /// decide.
     pub(super) fn voter(&self, governance: &Governance) -> Result<Address, GovernanceRefusal> {
         if self.caller == self.signer() || governance.seats().is_empty() {
             Ok(self.signer())
@@ -119,7 +121,7 @@ impl<'a> Call<'_, 'a> {
         (self.suite.hash_fn())(bytes)
     }
 
-    /// Returns whether this is the block's first transaction and calls the governance contract directly.
+    /// Returns whether the running transaction is the first of its block and calls the governance contract directly.
     pub(super) fn is_first_call_of_block(&self) -> bool {
         // A system contract makes no calls, so a transaction to it has no other frame.
         self.is_first_transaction && self.context.tx().kind().to() == Some(&GOVERNANCE)

@@ -17,8 +17,9 @@ use super::storage::{Storage, UnmeteredReader};
 use crate::denial::DenialReason;
 use crate::host::Host;
 
-/// Returns whether a transaction is a liveness attestation or a recovery, which are authorised by the signatures in
-/// their input rather than by their sender.
+/// Returns whether a transaction submits a node's signed proof that it is running (`alive`), or the signed document
+/// that restarts a group after a lost quorum (`recover`). These are authorised by the signatures in their input rather
+/// than by their sender.
 pub(crate) fn is_authorised_by_content(transaction: &TxEnv) -> bool {
     let called = canonical_selector(&transaction.data);
     let carries_signatures =
@@ -26,10 +27,12 @@ pub(crate) fn is_authorised_by_content(transaction: &TxEnv) -> bool {
     transaction.kind.to() == Some(&GOVERNANCE) && carries_signatures
 }
 
-/// Returns whether a transaction is of a kind that nodes send from accounts without the permission `send`.
+/// Returns whether a transaction is of a kind that nodes send from accounts without the permission `send`. It must
+/// transfer no value, and be one of these:
 ///
-/// These are liveness attestations, recoveries, and empty transactions to the sender itself, which only trigger a block
-/// that an attestation can refer to.
+/// - a node's signed proof that it is running, which names a recent block;
+/// - an empty transaction to the sender itself, which makes an idle group produce such a block;
+/// - the signed document that restarts a group after a lost quorum.
 pub(crate) fn is_of_a_node(transaction: &TxEnv) -> bool {
     let is_empty = transaction.kind.to() == Some(&transaction.caller) && transaction.data.is_empty();
     transaction.value.is_zero() && (is_empty || is_authorised_by_content(transaction))
@@ -63,7 +66,7 @@ pub(crate) fn may_send_in(
     permits::may_send(&mut state, mask, account, to)
 }
 
-/// Returns whether the committee has frozen `account`, so that its transactions are denied.
+/// Returns whether the governance committee has frozen `account`, so that its transactions are denied.
 pub(crate) fn is_account_frozen(host: &mut Host<'_>, account: Address) -> Result<bool, StateError> {
     account_index::is_frozen(&mut UnmeteredReader(host), account)
 }
@@ -118,8 +121,8 @@ pub(crate) fn may_write(
     Table::contract_at(head).admits_at(&mut UnmeteredReader(host), slot, height)
 }
 
-/// Records the transaction's signer as the first manager of a new contract. The cost of the creation already covers
-/// this write.
+/// Records the transaction's signer as the first manager of a new contract (an account that may freeze it). The cost of
+/// the creation already covers this write.
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
     let mut storage = Storage {
         context: host,

@@ -17,9 +17,9 @@ use crate::host::Host;
 use crate::receipt::status;
 use crate::{Rules, precompiles, prices};
 
-/// The work counted for formatting and encoding a system contract's revert message.
+/// The work (metered execution time) counted for formatting and encoding a system contract's revert message.
 const EXCEPTION_WORK: u64 = 600;
-/// The work counted for calling a system contract that the group's genesis does not enable.
+/// The work (metered execution time) counted for calling a system contract that the group's genesis does not enable.
 const REFUSAL_WORK: u64 = 500;
 
 /// The provider of all built-in contracts for revm: Ethereum's precompiles and the system contracts.

@@ -104,8 +104,9 @@ fn write(
     Ok(())
 }
 
-/// Casts a vote that came through one of FISCO's interfaces. These name neither a change number nor a block, so the
-/// vote is for the subject's next change, as of the current block.
+/// Casts a governance vote that came through one of FISCO's contracts. A vote normally names the change's sequence
+/// number and the block that the voter last saw. FISCO's functions have neither argument, so the next number for the
+/// vote's subject and the current block are used.
 pub(super) fn vote(
     governance: &mut Governance,
     env: &Call<'_, '_>,

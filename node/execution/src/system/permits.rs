@@ -29,12 +29,14 @@ const OF_ACCOUNTS: [Permission; 2] = [Permission::Send, Permission::Deploy];
 
 const VOTED: u8 = 1;
 /// A flag in an account's permission bits. For `send`, it lets the account always call the [`GOVERNING`] contracts. For
-/// `deploy`, it marks a factory contract.
+/// `deploy`, it marks a contract that may create contracts for any signer.
 const SPECIAL: u8 = 2;
-/// The positions in an account's permission bits that can be assigned to administrators, one each.
+/// The positions in an account's permission bits that can be assigned to the permission's administrators, one each. A
+/// set bit means that this administrator has granted the permission to the account.
 const COLUMNS: std::ops::Range<usize> = 2..256;
 
-/// The system contracts that committee members and administrators may call even without the permission `send`.
+/// The system contracts that governance committee members and administrators may call even without the permission
+/// `send`.
 const GOVERNING: [Address; 6] = [
     GOVERNANCE,
     SYSTEM_CONFIG,
@@ -83,8 +85,9 @@ pub(super) fn may_send<W: StorageReader>(
     Ok(mask.is_zero() || has_bits(storage, Permission::Send, account, bits)?)
 }
 
-/// Returns whether `account` may deploy contracts, given the mask of the permission `deploy`. FISCO's list of deployers
-/// applies only while that permission is unrestricted, because a single committee member can change the list.
+/// Returns whether `account` may deploy contracts, given the `mask` of the account bits that grant the permission
+/// `deploy`. A zero mask means that no vote restricts it, and FISCO's list of deployers decides instead. Otherwise that
+/// list is ignored, because a single governance committee member could edit it to bypass the vote.
 pub(super) fn may_deploy<W: StorageReader>(
     storage: &mut W,
     mask: U256,
@@ -102,7 +105,8 @@ pub(super) fn is_factory<W: StorageReader>(storage: &mut W, contract: Address) -
     has_bits(storage, Permission::Deploy, contract, U256::from(SPECIAL))
 }
 
-/// The permissions and per-account permission bits that result from votes, as opposed to administrators' lists.
+/// The permissions and per-account permission bits that result from governance votes, as opposed to those that
+/// appointed administrators grant.
 #[derive(PartialEq, Eq)]
 pub(super) struct VotedPermits {
     permissions: Permissions,
@@ -141,7 +145,7 @@ impl VotedPermits {
         Self { permissions, bits }
     }
 
-    /// Returns the storage slots that hold these permissions in block 0, where no administrator has a list yet.
+    /// Returns the storage slots that hold the initial `send` and `deploy` permissions in block 0.
     pub(super) fn genesis_storage(&self) -> Vec<((Address, U256), U256)> {
         let closed = OF_ACCOUNTS.into_iter();
         let closed = closed.filter(|permission| !self.permissions.get(*permission).is_open());
@@ -194,7 +198,8 @@ fn write_mask(storage: &mut Storage<'_, '_>, permission: Permission, grantees: &
 pub(super) struct List {
     permission: Permission,
     administrator: Address,
-    /// The listed accounts in a form that can be enumerated. Permission checks use the accounts' bits instead.
+    /// The listed accounts in a form that can be enumerated. Permission checks use a bit set stored for each account
+    /// instead.
     pub(super) table: Table,
 }
 

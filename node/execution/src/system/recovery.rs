@@ -10,13 +10,14 @@ use althing_governance::{Governance, RecoveryRefusal};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{Address, B256, Recovery};
 
-/// Decodes the recovery document from the call data of `recover`, which must begin with the Keccak-256 selector.
+/// Decodes the quorum-recovery document (which restarts a group that lost its quorum) from the call data of `recover`,
+/// which must begin with the Keccak-256 selector.
 pub(super) fn decode_recovery(input: &[u8]) -> Result<Recovery, RecoveryRefusal> {
     let call = recoverCall::abi_decode(input).map_err(|error| RecoveryRefusal::Document(error.to_string()))?;
     Recovery::decode(&call.document).map_err(|error| RecoveryRefusal::Document(error.to_string()))
 }
 
-/// Returns the accounts that signed a recovery document.
+/// Returns the accounts that signed a quorum-recovery document (which restarts a group that lost its quorum).
 ///
 /// # Errors
 ///
@@ -31,8 +32,8 @@ pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeS
     recovery.signatures.iter().enumerate().map(signer).collect()
 }
 
-/// Validates a recovery document against the newest block, given that block's height and hash and the governance state
-/// after it.
+/// Validates a quorum-recovery document (which restarts a group that lost its quorum) against the newest block, given
+/// that block's height and hash and the governance state after it.
 ///
 /// # Errors
 ///

@@ -12,20 +12,22 @@ use super::addresses::GOVERNANCE;
 use super::recovery::decode_recovery;
 use super::selectors::{canonical, canonical_selector};
 
-/// Returns the call data that submits a recovery document to the governance contract.
+/// Returns the call data that submits a quorum-recovery document (which restarts a group that lost its quorum) to the
+/// governance contract.
 pub fn recover_call(recovery: &Recovery) -> Bytes {
     let document = recovery.encode().into();
     recoverCall { document }.abi_encode().into()
 }
 
-/// Returns whether a transaction directly calls the governance contract's `recover`. Only the leader of a recovery
-/// block creates such a transaction, so a pool has no use for one.
+/// Returns whether a transaction directly calls the governance contract's `recover`, which restarts a group after a
+/// lost quorum. The leader creates that transaction itself for the first block after the restart, so a transaction pool
+/// has no use for one.
 pub fn calls_recover(transaction: &Transaction) -> bool {
     transaction.to() == Some(GOVERNANCE) && canonical_selector(transaction.input()) == Some(recoverCall::SELECTOR)
 }
 
-/// Returns the recovery document in a block's `first` transaction, or `None` if the block does not begin with a call to
-/// `recover`.
+/// Returns the quorum-recovery document (which restarts a group that lost its quorum) in a block's `first` transaction,
+/// or `None` if the block does not begin with a call to `recover`.
 ///
 /// # Errors
 ///

@@ -32,8 +32,8 @@ pub(super) struct Rows<'k> {
 pub(super) struct Selection {
     /// The matching rows, by their position under the key.
     pub(super) rows: BTreeMap<u64, Fields>,
-    /// The positions of all examined rows, plus the first unread row if the limit ended the search. Removal uses them
-    /// to update the index of gaps.
+    /// The positions of all rows that the search examined, plus the first unread row if the row limit ended it.
+    /// `Rows::remove` uses them to update the index that lets searches skip deleted rows.
     visited: Vec<u64>,
 }
 
@@ -47,8 +47,8 @@ impl<'k> Rows<'k> {
         self.base.wrapping_add(U256::from(offset))
     }
 
-    /// Reads an entry of this key's row index. Offset 0 holds the position after the last row, and offset `n + 1` the
-    /// end of a gap that starts at position `n`.
+    /// Reads an entry of the index that lets searches skip the deleted rows under this table key. Offset 0 holds the
+    /// position after the last row, and offset `n + 1` the end of a run of deleted rows that starts at position `n`.
     fn index(&self, storage: &mut Storage<'_, '_>, offset: u64) -> Result<u64, ContractError> {
         Ok(number_in(storage.read(TABLE_FACTORY, self.slot(offset))?, 0))
     }
@@ -111,8 +111,8 @@ impl<'k> Rows<'k> {
         Ok(selection)
     }
 
-    /// Deletes the selected rows. Adjacent gaps are merged in the index, so that deleted rows do not slow down later
-    /// searches.
+    /// Deletes the selected rows. Each run of deleted rows is recorded in an index, so that later searches skip it in
+    /// one step.
     pub(super) fn remove(&self, storage: &mut Storage<'_, '_>, selection: &Selection) -> Result<(), ContractError> {
         for place in selection.rows.keys() {
             storage.write(CRUD, self.slot(*place), U256::ZERO)?;
@@ -131,11 +131,11 @@ impl<'k> Rows<'k> {
     }
 }
 
-/// Computes the row index, as offsets and values, for rows at the positions `places`: the end of each gap, and at
-/// offset 0 the position after the last row.
+/// Computes the index that lets searches skip deleted table rows, given the positions `places` of the existing rows.
+/// Key `n + 1` maps to the end of a gap that starts at `n`, and key 0 to the position after the last row.
 ///
-/// That last value is wrong if a search stopped early. It is then the same before and after a removal, so it is never
-/// written.
+/// Key 0 is wrong if `places` comes from a search that stopped early. This is harmless: `Rows::remove` writes only
+/// values that change, and the last row of such a search is never removed.
 fn index_of(places: impl Iterator<Item = u64>) -> BTreeMap<u64, u64> {
     let mut words = BTreeMap::new();
     let mut end = 0;

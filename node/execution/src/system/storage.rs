@@ -57,8 +57,8 @@ pub(super) trait StorageReader {
     fn read(&mut self, contract: Address, slot: U256) -> Result<U256, Self::Error>;
 }
 
-/// Derives a slot number by hashing the concatenated `parts`. Both editions use Keccak-256, as Solidity's storage
-/// layout does.
+/// Derives a slot number by hashing the concatenated `parts`. It uses Keccak-256, as Solidity's storage layout does,
+/// even in a group with SM cryptography.
 pub(super) fn slot_of(parts: &[&[u8]]) -> U256 {
     U256::from_be_bytes(keccak256(parts.concat()).0)
 }
@@ -87,7 +87,8 @@ impl Storage<'_, '_> {
         self.budget.as_mut().map_or(Ok(()), |budget| budget.charge(cost))
     }
 
-    /// Charges gas and work for an operation that has already been done; see [`Budget::charge_done`].
+    /// Charges gas and work (metered execution time) for an operation that has already been done; see
+    /// [`Budget::charge_done`].
     pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
         self.budget.as_mut().map_or(Ok(()), |budget| budget.charge_done(cost))
     }
@@ -156,8 +157,8 @@ impl Storage<'_, '_> {
         self.context.block().number().saturating_to()
     }
 
-    /// Returns the transaction's signer, against which lists of writers and managers are checked. Use `Call::voter` to
-    /// authorise a committee member.
+    /// Returns the transaction's signer, against which the rights to write to or freeze a contract are checked. Use
+    /// `Call::voter` to authorise a governance committee member.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }

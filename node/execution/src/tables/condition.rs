@@ -32,15 +32,16 @@ pub(crate) struct Condition {
 struct Range {
     low: Option<Bound>,
     high: Option<Bound>,
-    /// Whether both bounds are the same. FISCO then compares text: for equality if they are inclusive, and otherwise for inequality.
+    /// Whether the lower and upper bounds of this condition on a table field are the same. FISCO then compares text:
+    /// for equality if they are inclusive, and otherwise for inequality.
     is_point: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Bound {
     text: Bytes,
-    /// The bound as an integer, if it is one. It is parsed in advance, because gas pays for reading a long text only
-    /// once.
+    /// The comparison's bound as an integer, if its text is one. It is parsed in advance, because gas pays for reading
+    /// the text once, not for every row that is compared with it.
     number: Option<i64>,
     is_inclusive: bool,
 }
@@ -80,7 +81,8 @@ impl Condition {
         (self.offset, self.count) = offset.zip(count).unwrap_or((0, u64::MAX));
     }
 
-    /// Returns whether `row` satisfies all comparisons, ignoring any on `key_field`, which the call's key overrides.
+    /// Returns whether `row` satisfies all comparisons, ignoring any on `key_field`, because the caller selects the key
+    /// with a separate argument.
     ///
     /// The check stops at the first field that the row lacks, so its cost is bounded by the size of the row.
     pub(crate) fn matches(&self, row: &Fields, key_field: &[u8]) -> bool {

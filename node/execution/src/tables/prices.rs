@@ -9,7 +9,8 @@ pub(crate) const FIELD_GAS: u64 = 64;
 /// The gas for creating a table, which covers validating the longest allowed list of fields.
 pub(crate) const CREATION_GAS: u64 = 24_000;
 pub(crate) const PARSED_BYTE_GAS: u64 = 24;
-/// The gas per byte of JSON output. It is just enough for the output to be kept in the receipt.
+/// The gas per byte of JSON output. A receipt drops output that cost less than `OUTPUT_BYTE_WORK` per byte, so exactly
+/// that much is charged.
 pub(crate) const PRINTED_BYTE_GAS: u64 = crate::prices::OUTPUT_BYTE_WORK;
 
 /// The memory counted for a table object or a selected row, excluding its fields, in bytes. It is a protocol constant,

@@ -40,7 +40,7 @@ fn malformed() -> LedgerError {
 }
 
 /// Returns a block's rows of the account index as `(key, value)`: one for each account, listing the indexes of its
-/// transactions. If `is_on` is false, only the always indexed system contracts get rows.
+/// transactions. If `is_on` is false, only the system contracts in `is_always_indexed` get rows.
 pub(super) fn entries(
     block: &Block,
     senders: &[Address],

@@ -30,10 +30,10 @@ pub struct BlockCommit {
     pub prepared: PreparedState,
     /// The proof that a quorum decided on the block. The consensus verifies its signatures; the ledger does not.
     pub certificate: CommitCertificate,
-    /// The sealers of the next height, whose hash the block's section carries.
+    /// The sealers of the next block. This block's consensus metadata (`Section`) carries their hash.
     pub next_sealers: SealerSet,
-    /// The sealers of this block if it carries a recovery that replaces them. `None` if the sealers named by its parent
-    /// apply.
+    /// The sealers of this block if it carries a signed document that replaces them after a lost quorum. `None` if the
+    /// sealers named by its parent apply.
     pub recovered_sealers: Option<SealerSet>,
 }
 
@@ -152,7 +152,8 @@ pub(super) fn write_block(
     }
 }
 
-/// Adds the records that change with the head to `batch`.
+/// Adds the new head's height, hash and transaction totals to `batch`, and the next block's sealers if they have
+/// changed.
 pub(super) fn write_head(batch: &mut Batch, head: &Head, sealers_changed: bool) {
     let record = HeadRecord {
         height: head.height,

@@ -3,7 +3,7 @@
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
 use althing_types::{B256, Block, Genesis, HashFn, Header, Section};
 
-/// Builds a group's block 0, with an Ethereum London header and the genesis hash in its section.
+/// Builds a group's block 0, with an Ethereum London header and the genesis hash in its consensus metadata (`Section`).
 pub(super) fn genesis_block(genesis: &Genesis, genesis_hash: B256, state_root: B256, hash: HashFn) -> Block {
     let section = Section {
         protocol_version: genesis.protocol_version,

@@ -15,7 +15,7 @@ use crate::{LedgerError, keys};
 /// them all would take longer than executing it.
 const TOPICS_MAX: usize = 32_768;
 
-/// A search term under which the index lists transactions.
+/// A search term under which the log and account indexes list transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Term {
     AnyLog,

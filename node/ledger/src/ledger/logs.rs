@@ -57,8 +57,8 @@ impl Ledger {
 }
 
 impl Inner {
-    /// Returns the logs that match `filter` from the given transactions of a block, or `None` if their total weight
-    /// exceeds `room`.
+    /// Returns the logs that match `filter` from the given transactions of a block, or `None` if they exceed `room`.
+    /// Each log counts as one, plus one per full KiB of data.
     fn block_logs(
         &self,
         height: u64,

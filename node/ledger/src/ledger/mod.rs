@@ -83,8 +83,8 @@ impl Head {
 pub(crate) struct Inner {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) cache: StateCache,
-    /// The height of the newest block whose write has started. A reader of an earlier state must consult the history,
-    /// because the latest values may already be overwritten.
+    /// The height of the newest block whose write has started. A reader of an earlier state must consult the history of
+    /// replaced values, because the latest values may already be overwritten.
     pub(crate) writing_height: AtomicU64,
     suite: Arc<dyn Suite>,
     hash: HashFn,

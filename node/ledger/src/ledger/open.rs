@@ -33,7 +33,7 @@ const CHECKED_AT_OPEN: u64 = 128;
 #[derive(Debug)]
 pub struct OpenedLedger {
     pub ledger: Ledger,
-    /// The differences between the stored genesis (left), which stays in force, and the configured one (right). Any
+    /// The differences between the stored genesis (left), which stays in use, and the configured one (right). Any
     /// difference warrants an alarm.
     pub genesis_differences: Vec<GenesisDifference>,
 }
@@ -46,9 +46,10 @@ pub struct OpenOptions {
     /// The salt of a new ledger's log index, or `None` for a random one. Set it if the ledger's rows will be compared
     /// with another ledger's.
     pub topic_salt: Option<[u8; 16]>,
-    /// Whether a thread hashes the state of each snapshot ahead of time. Otherwise the block that needs the hash computes it.
+    /// Whether a background thread hashes each periodic state snapshot, whose hash a later block must carry. Otherwise
+    /// the hash is computed when that block is prepared.
     pub hashes_in_background: bool,
-    /// How many bytes of obsolete records cause the group's vote log to be rewritten.
+    /// How many bytes of obsolete records cause the group's consensus vote log to be rewritten.
     pub vote_log_compact_bytes: u64,
 }
 
@@ -107,7 +108,7 @@ impl Ledger {
         Ok(head.map(|head| head.height))
     }
 
-    /// Returns the ledger's format version, in which its vote log and backups must be written too. Only
+    /// Returns the ledger's format version, in which its consensus vote log and backups must be written too. Only
     /// [`Self::migrate`] changes it.
     pub fn format(&self) -> Result<u32, StorageError> {
         format::of(self.storage())

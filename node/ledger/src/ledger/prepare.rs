@@ -30,7 +30,8 @@ impl PreparedState {
         self.layer.state_root
     }
 
-    /// Returns the snapshot commitment that the candidate block must carry, or `None` if none is due at its height.
+    /// Returns the snapshot commitment (the hash of an earlier state snapshot) that the candidate block must carry, or
+    /// `None` if none is due at its height.
     pub fn snapshot(&self) -> Option<SnapshotCommitment> {
         self.layer.snapshot
     }
@@ -76,8 +77,8 @@ impl Ledger {
 }
 
 impl Inner {
-    /// Fills in the state root, the new trie nodes and the snapshot commitment of `layer`, whose changes, height and
-    /// parent root must be set.
+    /// Fills in the state root, the new trie nodes and the snapshot commitment (the hash of an earlier state snapshot)
+    /// of `layer`, whose changes, height and parent root must be set.
     pub(super) fn compute_root(
         &self,
         layer: &mut Layer,

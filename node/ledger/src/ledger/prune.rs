@@ -51,8 +51,9 @@ struct Stretch {
 }
 
 impl Ledger {
-    /// Returns the lowest height that pruning must keep: the first of the blocks that are served with the newest
-    /// certified snapshot, or 1 if there is none. Neither this node nor its hash of the state needs an earlier block.
+    /// Returns the lowest height that pruning must keep: the oldest block that a joining node needs along with the
+    /// newest certified state snapshot (`Snapshots::first_block`), or 1 if there is no such snapshot. This node needs
+    /// no earlier block either, even to hash its state.
     pub fn first_needed(&self) -> u64 {
         let newest = self.genesis().snapshots().newest(self.head().height);
         newest.map_or(1, Snapshots::first_block)
@@ -73,8 +74,8 @@ impl Ledger {
         Ok(low)
     }
 
-    /// Records the blocks below `height` as pruned, except those that the newest snapshot or a `Hold` needs, and
-    /// returns the new oldest heights. A [`Sweep`] then deletes their rows.
+    /// Records the blocks below `height` as pruned, except those that the newest snapshot or a reader's `Hold` guard
+    /// needs, and returns the new oldest heights. A [`Sweep`] then deletes their rows.
     ///
     /// Must not be used on a ledger in an external database.
     pub fn prune_below(&self, height: u64) -> Result<Oldest, LedgerError> {

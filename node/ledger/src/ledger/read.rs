@@ -231,8 +231,9 @@ impl Ledger {
         }
     }
 
-    /// Returns whether a new sealer set takes effect at `height`, as one does at every recovery. The bodies of such
-    /// blocks stay on the local disk.
+    /// Returns whether a new sealer set takes effect at `height`, which includes every restart of the group after a
+    /// lost quorum. The bodies of such blocks stay on the local disk even with an external database, because joining
+    /// nodes may need them as proof of the change.
     pub fn sealers_begin_at(&self, height: u64) -> Result<bool, LedgerError> {
         let stored = self.inner.storage.get(Column::Meta, &keys::sealers(height));
         Ok(stored.during("read the sealers")?.is_some())

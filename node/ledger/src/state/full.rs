@@ -12,7 +12,7 @@ use crate::{LedgerError, keys};
 /// The size in bytes at which a snapshot chunk ends. It is part of the protocol, because all nodes must produce the
 /// same chunks.
 const CHUNK_BYTES: usize = 64 * 1024;
-/// The number of one key's history rows that are read sequentially before seeking becomes cheaper.
+/// The number of one account's or slot's past values that are read sequentially before seeking becomes cheaper.
 const STEPS_BEFORE_SEEK: usize = 32;
 const DURING: &str = "hash the whole state";
 

@@ -64,7 +64,8 @@ impl Layer {
         2 * (self.accounts.len() + self.slots.len()) + self.code.len() + self.nodes.len()
     }
 
-    /// Adds the layer's writes to a block's batch: new values, and the old ones to the history.
+    /// Adds a block's state changes to its write batch. The values that they replace go into the history, from which
+    /// earlier states are read.
     pub(crate) fn write(&self, batch: &mut crate::storage::Batch) {
         for change in &self.accounts {
             let key = change.address.as_slice();

@@ -5,7 +5,7 @@
 pub enum Column {
     /// Holds the format version, identity, genesis document, head, sealer sets, and the log and account indexes.
     Meta,
-    /// Maps a height to the block's header and section.
+    /// Maps a height to the block's header and consensus metadata (`Section`).
     Headers,
     /// Maps a height to the block's transactions and their senders.
     Bodies,
@@ -29,7 +29,7 @@ pub enum Column {
     Trie,
     /// Maps a height to the block's net changes. Used only by groups with an external database.
     Changes,
-    /// Holds the records of the vote log. Used only in an external database.
+    /// Holds the records of the consensus vote log. Used only in an external database.
     Votes,
 }
 

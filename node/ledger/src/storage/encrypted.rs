@@ -6,7 +6,8 @@ use super::column_family::Column;
 use super::interface::{Batch, Entries, Entry, Storage, StorageError};
 use crate::{Cipher, keys};
 
-/// The key in [`Column::Meta`] of the row that marks an encrypted storage. It is the first key, and readers begin after it.
+/// The key in [`Column::Meta`] of the row that marks an encrypted storage. The empty key sorts first, so scans hide the
+/// row by starting after it.
 const MARKER: &[u8] = b"";
 
 /// Wraps `disk` so that its values are encrypted with `cipher`, or returns it unchanged if there is no cipher. Fails if

@@ -54,8 +54,8 @@ impl Engines {
         Self::new(Arc::new(RocksDb::default()), Some(cipher))
     }
 
-    /// Returns the cipher, which also encrypts ledger data outside the database, such as the vote log. Returns `None`
-    /// if encryption is off.
+    /// Returns the cipher, which also encrypts ledger data outside the database, such as the consensus vote log.
+    /// Returns `None` if encryption is off.
     pub const fn cipher(&self) -> Option<&Cipher> {
         self.cipher.as_ref()
     }

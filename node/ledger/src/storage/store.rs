@@ -6,8 +6,8 @@
 use super::column_family::Column;
 use super::interface::{Batch, Entry, StorageError};
 
-/// One of the two independent streams of writes to an external database. Each has its own owner record, so that a vote
-/// never waits for a block.
+/// One of the two independent streams of writes to an external database. One carries blocks and the other consensus
+/// votes. Each has its own fencing token (`Owner`), so that a vote never waits for a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lane {
     Blocks,
@@ -18,11 +18,13 @@ pub enum Lane {
 /// a value that differs from all earlier ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
-    /// A number that increases whenever a process claims the database. It is below 2^63.
+    /// A number that increases whenever a process takes exclusive write access to the external database. It is below
+    /// 2^63.
     pub epoch: u64,
-    /// A number that increases with each write within an epoch. It is below 2^63.
+    /// A number that increases with each write since the process took over the external database. It is below 2^63.
     pub sequence: u64,
-    /// An identifier of the owning process, which distinguishes two processes that claim the same epoch.
+    /// An identifier of the process that may write to the external database. It distinguishes two processes that try to
+    /// take it over with the same `epoch`.
     pub holder: String,
 }
 
@@ -39,14 +41,14 @@ pub enum StoreError {
     /// The server timed out, has no primary, or is full.
     ///
     /// **A write may have happened, may still happen, or may be visible without being durable.** A later successful
-    /// write in the same lane resolves this uncertainty.
+    /// write to the same stream (blocks or votes) resolves this uncertainty.
     #[error("{0}")]
     Unavailable(String),
     /// An administrator must change the credentials, privileges or settings. The outcome of a write is unknown, as
     /// after `Unavailable`.
     #[error("{0}")]
     Refused(String),
-    /// The owner record is not the expected one. Nothing was written.
+    /// The external database's fencing token (`Owner`) is not the one that the write expected. Nothing was written.
     #[error("the owner record of the database has changed")]
     OwnerChanged,
 }
@@ -60,7 +62,7 @@ impl From<StoreError> for StorageError {
     }
 }
 
-/// An external database that holds the ledger and vote log of one group of one node.
+/// An external database that holds the ledger and consensus vote log of one group of one node.
 ///
 /// Every call blocks for a bounded time and reconnects if necessary. It may be made from any thread, including those of
 /// a tokio runtime. Reads, block writes and vote writes do not wait for each other, and reads see every write that has
@@ -75,15 +77,16 @@ pub trait Store: Send + Sync + std::fmt::Debug {
     /// Creates the tables that are missing. Before that, reads find nothing.
     fn create(&self) -> Result<(), StoreError>;
 
-    /// Returns the record of which process owns `lane`, or `None` before the lane's first write.
+    /// Returns the fencing token of the process that may write to `lane` (blocks or votes), or `None` before the first
+    /// such write.
     fn owner(&self, lane: Lane) -> Result<Option<Owner>, StoreError>;
 
-    /// Replaces the owner record `from` with `to` and applies `batch`, in one transaction. Returns once the transaction
-    /// would survive the loss of a server. Values may be up to 64 MiB.
+    /// Replaces the fencing token `from` with `to` and applies `batch`, in one transaction. Returns once the
+    /// transaction would survive the loss of a server. Values may be up to 64 MiB.
     ///
     /// # Errors
     ///
-    /// Returns `OwnerChanged`, and writes nothing, if the current record is not `from`.
+    /// Returns `OwnerChanged`, and writes nothing, if the current token is not `from`.
     fn write(&self, lane: Lane, from: Option<&Owner>, to: &Owner, batch: &Batch) -> Result<(), StoreError>;
 
     /// Returns the value of `key`, or `None` if there is no such row.

@@ -36,18 +36,20 @@ pub struct OpenedCopy {
     /// The storage to pass to [`Ledger::open_storage`]. It writes to both the external database and the local disk.
     pub storage: Arc<dyn Storage>,
     pub votes: Votes,
-    /// The vote log's records, in the order they were appended.
+    /// The consensus vote log's records, in the order they were appended.
     pub records: Vec<Record>,
     pub maintenance: Maintenance,
 }
 
 impl Claimed<'_> {
-    /// Returns whether the store has blocks that the disk lacks, because the disk is empty or a crash came between a block's two writes.
+    /// Returns whether the external database has blocks that the local disk lacks. This happens if the disk is empty,
+    /// or if the node crashed after writing a block to the database but before writing it to the disk.
     pub const fn is_disk_behind(&self) -> bool {
         self.is_disk_behind
     }
 
-    /// Opens the store's ledger for reading. Nothing in it is verified. Returns `None` if the store has no ledger.
+    /// Opens the external database's ledger for reading. Nothing in it is verified. Returns `None` if the database has
+    /// no ledger.
     pub fn stored(&self) -> Result<Option<Ledger>, StorageError> {
         let Opening {
             genesis, node, suite, ..
@@ -63,7 +65,7 @@ impl Claimed<'_> {
             })
     }
 
-    /// Returns the storage of the local copy. Its writes do not reach the store.
+    /// Returns the storage of the ledger's copy on the local disk. Its writes do not reach the external database.
     pub fn disk(&self) -> Arc<dyn Storage> {
         Arc::new(LocalCopy {
             link: Arc::clone(&self.link),
@@ -71,8 +73,8 @@ impl Claimed<'_> {
         })
     }
 
-    /// Completes a takeover by recording the ledger that was built on [`Self::disk`] as a valid local copy. After a
-    /// crash before this call, the takeover starts again.
+    /// Records the ledger that was rebuilt on [`Self::disk`] as a valid local copy of the external database. After a
+    /// crash before this call, the rebuild starts again. Does nothing if the copy was already valid.
     pub fn adopt(&self, built: &Ledger) -> Result<(), StorageError> {
         let link = &*self.link;
         if !link.disk.binding().is_copying {
@@ -97,7 +99,7 @@ impl Claimed<'_> {
             .begin(&link.disk, built.head().height, built.oldest().header)
     }
 
-    /// Returns the storage and the vote log on which the group runs.
+    /// Returns the storage and the consensus vote log on which the group runs.
     pub fn run(self) -> OpenedCopy {
         self.link.monitor.settled(StoreState::Ready);
         let records = self.votes.records();
@@ -120,8 +122,9 @@ impl Claimed<'_> {
         }
     }
 
-    /// Writes the vote log to its file, and marks the store as out of date, so that no successor takes over its votes. The node has left the
-    /// store once the caller has replaced the local copy with `successor`.
+    /// Prepares the node to stop using the external database. Copies its recorded consensus votes to the local file,
+    /// and marks the database as out of date, so that no other process resumes from the votes in it. The move is
+    /// complete once the caller has replaced the local copy with the standalone ledger `successor`.
     pub fn release(mut self, successor: &dyn Storage) -> Result<(), StorageError> {
         let Opening {
             engines, votes_file, ..

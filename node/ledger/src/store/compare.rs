@@ -23,8 +23,8 @@ use crate::{Ledger, keys};
 
 /// The maximum number of incorrect rows that a `Verdict` lists.
 const FINDINGS_MAX: usize = 100;
-/// The number of reads in which the vote log must be incomplete before this is reported. A running node changes the log
-/// while it is read.
+/// The number of reads in which the consensus vote log must be incomplete before this is reported. A running node
+/// changes the log while it is read.
 const READS_OF_VOTES: usize = 50;
 
 const MISSING: &str = "it is missing";
@@ -39,10 +39,10 @@ pub struct Finding {
     pub why: &'static str,
 }
 
-/// The result of a [`Comparison`].
+/// The result of verifying an external database's rows against a ledger rebuilt from its blocks ([`Comparison`]).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
-    /// The height of the ledger when the check began.
+    /// The height of the ledger when the verification of the external database began.
     pub height: u64,
     /// The number of stored rows that were read.
     pub rows: u64,
@@ -52,8 +52,8 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    /// Returns whether an unexpected history row was found that shadows this account or slot. The latest value's own
-    /// row may then be correct.
+    /// Returns whether the findings include an incorrect history row (a past value) for this account or slot above the
+    /// verified height. Reads prefer such a row to the latest value, whose own row may therefore be correct.
     fn hides(&self, state_key: &[u8]) -> bool {
         let history = self.findings.iter().filter(|it| it.column == Column::History);
         history
@@ -80,7 +80,8 @@ impl Verdict {
 pub struct Comparison {
     stored: Ledger,
     target: Arc<dyn Storage>,
-    /// The height of the first block that is executed, rather than copied, during the rebuild.
+    /// The height of the first block that is executed, rather than copied, when a ledger is rebuilt to verify an
+    /// external database.
     first_executed: u64,
     /// The height of the first block that has a `Changes` record in the external database.
     first_changes: u64,
@@ -107,8 +108,8 @@ impl Comparison {
         })
     }
 
-    /// Adds a row of the block at `height` to the tally, provided that both the external database and the rebuilt
-    /// ledger should have it.
+    /// Adds a row of the block at `height` to the rows being compared (`Tally`), provided that both the external
+    /// database and the rebuilt ledger should have it.
     fn count(&self, side: Side, height: u64, column: Column, key: &[u8], value: &[u8]) {
         let is_executed = height >= self.first_executed;
         let is_compared = match column {
@@ -129,7 +130,8 @@ impl Comparison {
         }
     }
 
-    /// Reads all rows of the store, and compares them with the ledger that was built here. `progress` gets the number of rows so far.
+    /// Reads all rows of the external database, and compares them with `built`, the ledger rebuilt from its blocks.
+    /// `progress` gets the number of rows so far.
     pub fn finish(&self, built: &Ledger, progress: &dyn Fn(u64)) -> Result<Verdict, StorageError> {
         let height = built.head().height;
         let mut verdict = Verdict {
@@ -240,7 +242,8 @@ impl Comparison {
     }
 }
 
-/// Returns the height of the block that names the set of sealers under this key of [`Column::Meta`].
+/// Given the [`Column::Meta`] key of a sealer set, returns the height of the block that announces the set: the one
+/// before it takes effect. Returns `None` for other keys.
 fn naming_height(key: &[u8]) -> Option<u64> {
     let inverted = keys::leading_height(key.strip_prefix(keys::SEALERS)?)?;
     (!inverted).checked_sub(1)
@@ -276,7 +279,8 @@ impl Storage for Comparison {
         self.target.seek(column, from, prefix)
     }
 
-    /// Adds each block's rows to the tally, and stores only the rows that the rebuild will read again.
+    /// Records each block's rows for comparison with the external database, and stores only those that rebuilding the
+    /// ledger will read again.
     fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
         Changes::add_to(&mut batch);
         let unread = 1..Snapshots::first_block(self.first_executed.saturating_sub(1));

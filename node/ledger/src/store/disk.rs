@@ -18,34 +18,37 @@ const KEY: &[u8] = b"own/tie";
 /// never used one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(super) struct Binding {
-    /// Whether the external database holds the ledger and the vote log, so that this disk is only a copy.
+    /// Whether the external database holds the ledger and the consensus vote log, so that this disk is only a copy.
     pub(super) is_bound: bool,
     /// Whether the local copy is still being built from the external database. Its rows are not valid until then.
     pub(super) is_copying: bool,
     pub(super) is_fenced: bool,
-    /// Whether the external database was found to have lost writes, and its outdated vote log has yet to be discarded.
+    /// Whether the external database was found to have lost writes, and its outdated consensus vote log has yet to be
+    /// discarded.
     pub(super) has_lost_votes: bool,
-    /// The epoch of this disk's last successful claim of the database. `claim` is the random number that identifies
-    /// that claim.
+    /// The fencing epoch with which this disk's node last took exclusive write access to the external database. `claim`
+    /// is the random number that identifies that acquisition.
     pub(super) epoch: u64,
     pub(super) claim: u64,
-    /// The random identifier of a claim of the database whose outcome is unknown, or 0 if there is none. It is stored
-    /// before the claim is attempted.
+    /// The random identifier of an unconfirmed attempt to take exclusive write access to the external database, or 0 if
+    /// there is none. It is stored beforehand, so that the node recognises its own attempt after a crash.
     pub(super) next_claim: u64,
-    /// A sequence number that vote writes have reached under `claim`. A lower number in the database shows that it has
-    /// lost votes.
+    /// A sequence number that writes of consensus votes have reached since the node last took write access to the
+    /// external database. A lower number in the database shows that it has lost votes.
     pub(super) sequence: u64,
-    /// The value of the setting `[storage] restored` when this disk last claimed the database.
+    /// The value of `[storage] restored` when this disk's node last took write access to the external database. An
+    /// administrator raises that setting after restoring the database from a backup.
     pub(super) restored: u64,
     /// The height from which the disk has every row. Missing rows of older blocks are read from the external database.
     pub(super) floor: u64,
-    /// The lowest height whose rows may not have been dropped from the disk yet.
+    /// The height at which the removal of old blocks from the local copy of the external database continues.
     pub(super) oldest: u64,
     /// Whether the disk holds a ledger that must be uploaded to replace the one in the external database.
     pub(super) needs_upload: bool,
 }
 
-/// The local storage of a group that uses an external database, with its cached `Binding`.
+/// The local storage of a group that uses an external database, with its cached record of its relationship to that
+/// database (`Binding`).
 #[derive(Debug)]
 pub(super) struct Disk {
     pub(super) storage: Arc<dyn Storage>,
@@ -77,7 +80,8 @@ impl Disk {
         self.write(Batch::default(), change)
     }
 
-    /// Applies `change` to the disk's `Binding` record, and writes the record atomically with `batch`.
+    /// Applies `change` to the disk's record of its external database (`Binding`), and writes the record atomically
+    /// with `batch`.
     pub(super) fn write(&self, mut batch: Batch, change: impl FnOnce(&mut Binding)) -> Result<(), StorageError> {
         let mut binding = self.binding.lock();
         let mut changed = binding.clone();
@@ -93,7 +97,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Deletes the rows of `column` whose keys satisfy `is_obsolete`. The `Binding` record is always kept.
+    /// Deletes the rows of `column` whose keys satisfy `is_obsolete`. The disk's record of its external database
+    /// (`Binding`) is always kept.
     pub(super) fn clear(&self, column: Column, is_obsolete: impl Fn(&[u8]) -> bool) -> Result<(), StorageError> {
         let mut batches = Batches::new(|batch| self.write(batch, |_| {}));
         for entry in self.storage.iterate(column, &[]) {
@@ -107,7 +112,7 @@ impl Disk {
 }
 
 /// Fails if `local` is the copy of an external database. A group without that database must not run on it, because a
-/// copy lacks the vote log and old blocks.
+/// copy lacks the consensus vote log and old blocks.
 pub fn refuse_copy(local: &dyn Storage, folder: &Path) -> Result<(), OpenError> {
     let binding = record::<Binding>(local, KEY).map_err(|source| OpenError::Storage {
         folder: folder.into(),
@@ -136,7 +141,7 @@ pub fn inherit_claim(old: &dyn Storage, new: &dyn Storage) -> Result<(), Storage
 }
 
 impl Binding {
-    /// Writes the record to a storage that no [`Disk`] has open.
+    /// Writes this record of the disk's external database to a storage that no [`Disk`] has open.
     pub(super) fn write(&self, storage: &dyn Storage) -> Result<(), StorageError> {
         let mut batch = Batch::default();
         batch.put(Column::Meta, KEY, alloy_rlp::encode(self));

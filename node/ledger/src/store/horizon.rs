@@ -11,10 +11,10 @@ use crate::keys;
 use crate::records::{StoredHeader, StoredReceipt};
 use crate::storage::{Batch, Column, StorageError};
 
-/// The number of additional blocks for which headers stay on the local disk. `BLOCKHASH` and liveness attestations read
-/// the last 256 headers during execution.
+/// The number of blocks by which headers outlast the other block data in the local copy of an external database.
+/// Execution reads the last 256 headers, for `BLOCKHASH` and to check nodes' proofs of liveness.
 const HEADERS_KEPT: u64 = 300;
-/// The maximum number of blocks that are dropped in one batch.
+/// The maximum number of blocks that are dropped from the local copy of an external database in one batch.
 const BLOCKS_MAX: u64 = 256;
 const ROWS_MAX: usize = 20_000;
 
@@ -27,10 +27,11 @@ pub(super) struct Horizon {
 }
 
 impl Horizon {
-    /// Returns the lowest height that must stay on the local disk.
+    /// Returns the lowest height that must stay in the local copy of an external database.
     ///
-    /// Hashing a snapshot, serving it and backing it up all need the state history back to its block. Once the next
-    /// snapshot is certified, readers of the previous one get as many further blocks as are allowed for hashing.
+    /// The copy keeps the configured number of recent blocks, and all blocks since the current state snapshot, because
+    /// hashing, serving or backing it up needs the values that they replaced. Once a newer snapshot is certified, the
+    /// previous one stays readable for `Snapshots::delay` more blocks.
     fn first_kept(self, head: u64) -> u64 {
         let snapshots = self.snapshots;
         let served = snapshots
@@ -77,8 +78,8 @@ impl Horizon {
     }
 }
 
-/// Adds the deletions of one block's local rows to `batch`. After a takeover or an upload, some of these rows are
-/// already absent.
+/// Adds the deletions of one block's local rows to `batch`. If the ledger was rebuilt from the external database or
+/// uploaded to it, some of these rows are already absent.
 fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), StorageError> {
     let local = copy.local();
     let key = keys::height(height);

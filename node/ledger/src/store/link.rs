@@ -18,7 +18,8 @@ use crate::storage::{Batch, Lane, Owner, StorageError, Store, StoreError};
 
 /// The number of consecutive database failures that are tolerated however long they take.
 const FAILURES_MIN: u32 = 2;
-/// The maximum number of attempts to replace an owner record while its current owner keeps writing.
+/// The maximum number of attempts to take over an external database by replacing its fencing token, which changes
+/// whenever the current owner writes.
 const CLAIM_ATTEMPTS: u32 = 100;
 
 /// An external database together with the local disk that holds its copy.
@@ -31,17 +32,19 @@ pub(super) struct Link {
     /// How long the external database may keep failing before the group halts.
     pub(super) patience: Duration,
     pub(super) suite: Arc<dyn Suite>,
-    /// The sequence number of the last confirmed vote write. It is saved to the local disk only once a second.
+    /// The sequence number of the last confirmed write of consensus votes to the external database. It is saved to the
+    /// local disk only once a second.
     pub(super) voted: AtomicU64,
 }
 
-/// The result of comparing the external database's owner record with the claim that the local disk has recorded.
+/// The result of comparing the external database's fencing token with the one that the local disk has recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lineage {
     Own,
-    /// The owner record is missing or predates this disk's last write, as after a restore of the database.
+    /// The external database's fencing token is missing or predates this disk's last write, as after a restore of the
+    /// database.
     Older,
-    /// A process with another disk has since claimed the database.
+    /// A process with another local disk has since taken exclusive write access to the external database.
     Other,
 }
 
@@ -50,7 +53,7 @@ pub(super) enum Lineage {
 pub(super) struct Claim {
     link: Arc<Link>,
     lane: Lane,
-    /// The owner record that the last successful write stored.
+    /// The fencing token that the last successful write stored.
     owner: Owner,
 }
 
@@ -71,8 +74,9 @@ fn is_of_claim(owner: &Owner, claim: u64) -> bool {
     owner.holder.starts_with(&format!("{claim:016x}-"))
 }
 
-/// Determines whether `owner` is this disk's own claim, an outdated record, or another disk's later claim. `owner` is
-/// the record of the votes lane, which decides who owns the database.
+/// Determines whether the external database's fencing token `owner` was written by this disk's node, is outdated, or
+/// shows a later takeover from another disk. Blocks and votes have separate tokens; pass that of the votes, which
+/// decides who owns the database.
 pub(super) fn lineage(binding: &Binding, owner: Option<&Owner>) -> Lineage {
     match owner {
         Some(owner) if is_of_claim(owner, binding.next_claim) => Lineage::Own,
@@ -83,11 +87,11 @@ pub(super) fn lineage(binding: &Binding, owner: Option<&Owner>) -> Lineage {
 }
 
 impl Link {
-    /// Takes over write access from the owner `seen`, and returns the claims for votes and for blocks, in that order.
-    /// Afterwards no write of a former owner can take effect.
+    /// Takes over the external database from the owner `seen`, and returns the exclusive rights to write votes and
+    /// blocks, in that order. Afterwards no write of a former owner can take effect.
     ///
-    /// The epoch is at least `unix_ms`, so that a claim of a restored database is still higher than the claims that the
-    /// restore erased.
+    /// The new fencing epoch is at least `unix_ms`, so that it also exceeds any epochs that a restore from a backup has
+    /// erased.
     pub(super) fn claim(self: &Arc<Self>, seen: Option<&Owner>, unix_ms: u64) -> Result<(Claim, Claim), StorageError> {
         self.disk.remember(|binding| {
             if binding.next_claim == 0 {
@@ -135,7 +139,7 @@ impl Link {
         ))
     }
 
-    /// Verifies that the owner record `found` still belongs to this process and is not older than `confirmed`, which
+    /// Verifies that the fencing token `found` still belongs to this process and is not older than `confirmed`, which
     /// must have been known before the read. Otherwise records a fault that stops all writes.
     pub(super) fn still_own(&self, confirmed: &Owner, found: Option<Owner>) -> Result<Owner, StorageError> {
         let error = match found {

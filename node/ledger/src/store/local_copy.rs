@@ -115,7 +115,8 @@ impl Storage for LocalCopy {
         self.local().get(column, key)
     }
 
-    /// Iterates over the local disk, or over the external database if `from` belongs to a dropped block.
+    /// Iterates over the local disk, or over the external database if `from` belongs to an old block that the disk no
+    /// longer has.
     ///
     /// The state history is always read locally, because the part needed for hashing the state is never dropped.
     /// Receipts from the database end with their block, which is verified as a whole.

@@ -13,7 +13,8 @@ use super::votes::Votes;
 use crate::storage::{Lane, StorageError};
 
 const TICK: Duration = Duration::from_secs(1);
-/// The number of probes between checks of the server's durability settings, which can change while it runs.
+/// The number of health probes between checks of the external database's durability settings, which can change while it
+/// runs.
 const PROBES_PER_CHECK: u32 = 60;
 
 /// The background task that probes an external database and trims the local copy. A node runs it on a thread; tests
@@ -47,8 +48,8 @@ impl Maintenance {
         &self.copy.link.monitor
     }
 
-    /// Reads the owner records and reports problems to the monitor. This lets even an idle process notice that the
-    /// database was taken over, was restored or is unreachable.
+    /// Reads the external database's fencing tokens and reports problems to the monitor. This lets even an idle process
+    /// notice that the database was taken over, was restored or is unreachable.
     pub fn probe(&mut self) {
         let link = Arc::clone(&self.copy.link);
         let Some(votes) = self.votes.owner() else { return };
@@ -86,14 +87,16 @@ impl Maintenance {
         }
     }
 
-    /// Drops one batch of old blocks from the local copy, and returns whether more remain to be dropped.
+    /// Drops one batch of old blocks from the local copy of the external database, and returns whether more remain to
+    /// be dropped.
     pub fn work(&self) -> Result<bool, StorageError> {
         self.monitor().fault().map_or(Ok(()), Err)?;
         self.horizon
             .prune(&self.copy, head(self.copy.local())?.map_or(0, |head| head.height))
     }
 
-    /// Starts a thread that runs this task until the monitor is stopped. It logs within the caller's tracing span.
+    /// Starts a thread that runs the external database's health probes and trims its local copy, until `Monitor::stop`
+    /// is called. It logs within the caller's tracing span.
     pub fn spawn(self, name: String) -> std::io::Result<MaintenanceThread> {
         let monitor = Arc::clone(self.monitor());
         let span = tracing::Span::current();

@@ -10,11 +10,11 @@ use tracing::{info, warn};
 
 use crate::storage::{Lane, StorageError};
 
-/// The duration from which a write is reported as slow, for the following minute. It is a third of the default
-/// consensus round.
+/// The duration from which a write to the external database is reported as slow, for the following minute. It is a
+/// third of the default consensus round.
 const SLOW: Duration = Duration::from_secs(1);
 const SLOW_SHOWN: Duration = Duration::from_secs(60);
-/// The pause between two log lines about progress.
+/// The minimum interval between log lines about the progress of copying a ledger to or from an external database.
 const PROGRESS_PAUSE: Duration = Duration::from_secs(5);
 
 /// Receives the metrics of one group's external database.
@@ -37,12 +37,12 @@ pub struct Monitor {
 
 #[derive(Debug)]
 struct Seen {
-    /// The status to report when there is no error.
+    /// The external database's status to report when there is no error.
     status: StoreStatus,
     /// The error that prevents all writes until the group is reopened.
     fault: Option<StorageError>,
-    /// The error of the last write, if it failed. A successful probe does not clear it, because a full database still
-    /// answers reads.
+    /// The error of the last write to the external database, if it failed. A successful health probe does not clear it,
+    /// because a full database still answers reads.
     write_trouble: Option<StorageError>,
     probe_trouble: Option<StorageError>,
     slow_at: Option<Instant>,
@@ -50,8 +50,8 @@ struct Seen {
 }
 
 impl Monitor {
-    /// Creates a monitor. `before` is the monitor of the previous attempt to open the group, whose fault continues to
-    /// be reported until a write succeeds.
+    /// Creates a health monitor for a group's external database. `before` is the monitor of the previous attempt to
+    /// open the group, whose fault continues to be reported until a write succeeds.
     pub fn new(engine: &str, meter: Box<dyn Meter>, before: Option<&Self>) -> Self {
         let before = before.map(|before| before.seen.lock());
         let status = StoreStatus {
@@ -150,7 +150,7 @@ impl Monitor {
         status.server_id = server_id.or_else(|| status.server_id.take());
     }
 
-    /// Sets the reported state, and clears the progress, the message and the last write error.
+    /// Sets the external database's reported state, and clears the progress, the message and the last write error.
     pub fn settled(&self, state: StoreState) {
         let mut seen = self.seen.lock();
         seen.status.state = state;
@@ -160,8 +160,8 @@ impl Monitor {
         seen.logged_at = None;
     }
 
-    /// Reports the progress of a takeover or a move, where `share` is between 0 and 1. The reported percentage never
-    /// decreases and is at most 99.
+    /// Reports the progress of copying a ledger to or from an external database, where `share` is between 0 and 1. The
+    /// reported percentage is at most 99, and never decreases while `state` stays the same.
     pub fn progress(&self, state: StoreState, share: f64) {
         let mut seen = self.seen.lock();
         let before = seen.status.percent.filter(|_| seen.status.state == state);
@@ -179,7 +179,8 @@ impl Monitor {
         }
     }
 
-    /// Reports the error that delays the removal of old rows from the local copy, or clears it if `error` is `None`.
+    /// Reports the error that delays the removal of old rows from the local copy of the external database, or clears it
+    /// if `error` is `None`.
     pub(super) fn hindered(&self, error: Option<&StorageError>) {
         let message = error.map(|error| format!("dropping old rows is delayed: {error}"));
         let before = std::mem::replace(&mut self.seen.lock().status.message, message.clone());
@@ -219,7 +220,7 @@ impl Monitor {
     }
 
     /// Records `error` as the fault that stops all writes, and returns it. An earlier fault is kept, unless the new one
-    /// is `Fenced`.
+    /// is `Fenced` (another process has taken over the external database).
     pub fn fail(&self, error: StorageError) -> StorageError {
         let mut seen = self.seen.lock();
         let is_final = |error: &StorageError| matches!(error, StorageError::Fenced(_));

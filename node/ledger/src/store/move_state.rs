@@ -10,13 +10,14 @@ const KEY: &[u8] = b"own/standing";
 /// The stage of a ledger's move into or out of an external database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MoveState {
-    /// No move is in progress: the database holds the current ledger and vote log, or is empty.
+    /// No move is in progress: the database holds the current ledger and consensus vote log, or is empty.
     Whole,
-    /// A ledger is being uploaded from a disk, which still holds the authoritative vote log.
+    /// A ledger is being uploaded from a disk, which still holds the authoritative consensus vote log.
     MovingIn,
-    /// The ledger's rows are being replaced and are not valid. The vote log is valid, because no disk has a newer one.
+    /// The ledger's rows in the external database are being replaced and are not valid. The consensus votes recorded
+    /// there remain valid, because no local disk has newer ones.
     Replacing,
-    /// The ledger and the vote log have moved to a local disk, so the database is out of date.
+    /// The ledger and the consensus vote log have moved to a local disk, so the database is out of date.
     MovedOut,
 }
 
@@ -29,7 +30,7 @@ impl MoveState {
         known.ok_or_else(|| StorageError::Corrupt(format!("the record own/standing of the database is {number}")))
     }
 
-    /// Returns the batch that writes this record.
+    /// Returns the batch that records this stage of the ledger's move in the external database.
     pub(super) fn batch(self) -> Batch {
         let mut batch = Batch::default();
         batch.put(Column::Meta, KEY, alloy_rlp::encode(self as u8));
@@ -43,7 +44,8 @@ pub fn is_whole(store: &dyn Storage) -> Result<bool, StorageError> {
     Ok(MoveState::read(store)? == MoveState::Whole)
 }
 
-/// Returns whether a store has a ledger, or waits for the disk that has begun to upload one.
+/// Returns whether an external database holds a current ledger, or an unfinished first upload of one from a node's
+/// disk.
 pub fn is_occupied(store: Arc<dyn Store>) -> Result<bool, StorageError> {
     let reader = StoreReader::new(store);
     Ok(match MoveState::read(&reader)? {

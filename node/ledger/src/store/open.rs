@@ -42,7 +42,7 @@ pub struct Opening<'a> {
     /// The storage on the local disk, which is in `folder`.
     pub local: Arc<dyn Storage>,
     pub folder: &'a Path,
-    /// The file that holds the vote log before it moves into the external database, and after it moves out.
+    /// The file that holds the consensus vote log before it moves into the external database, and after it moves out.
     pub votes_file: &'a Path,
     /// Provides the file system and the cipher for `votes_file`.
     pub engines: &'a Engines,
@@ -55,7 +55,7 @@ pub struct Opening<'a> {
     pub suite: Arc<dyn Suite>,
     pub monitor: Arc<Monitor>,
     pub patience: Duration,
-    /// The current time in milliseconds since 1970, from which the claim's epoch is derived.
+    /// The current time in milliseconds since 1970, from which the fencing epoch for the external database is derived.
     pub unix_ms: u64,
 }
 
@@ -146,8 +146,8 @@ impl Opening<'_> {
         }))
     }
 
-    /// Brings the external database up to date with the disk after a successful claim. If the disk has no valid ledger,
-    /// clears the disk instead.
+    /// Brings the external database up to date with the disk once this process has exclusive write access. If the disk
+    /// has no valid ledger, clears the disk instead.
     fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, mode: OpenMode) -> Result<(), StorageError> {
         if MoveState::read(&link.reader)? != MoveState::Whole {
             blocks.write(&MoveState::Whole.batch())?;
@@ -196,7 +196,7 @@ impl Opening<'_> {
     }
 
     /// Connects to the external database and checks its settings, format and identity, without writing. A database that
-    /// fails these checks is never claimed.
+    /// fails these checks is never taken over.
     fn connect(&self, disk: Disk) -> Result<Arc<Link>, StorageError> {
         let mut own = Identity {
             node_id: self.node.as_bytes().to_vec().into(),
@@ -266,8 +266,8 @@ impl Opening<'_> {
         })
     }
 
-    /// Opens the vote log in the external database: imports it from the local file, discards it after a restore, or
-    /// resumes it. Also updates the `MoveState` if the database's ledger is about to be replaced.
+    /// Opens the consensus vote log in the external database: imports it from the local file, discards it after a
+    /// restore, or resumes it. Also updates the `MoveState` if the database's ledger is about to be replaced.
     fn open_votes(
         &self,
         link: &Link,

@@ -31,7 +31,7 @@ pub(super) struct Facts {
     pub(super) local: Option<u64>,
     pub(super) stored: Option<u64>,
     pub(super) move_state: MoveState,
-    /// Whether the external database has a vote log, even an empty one.
+    /// Whether the external database has a consensus vote log, even an empty one.
     pub(super) has_votes: bool,
     /// Whether the ledger is to move out of the external database, because `[storage] type` is RocksDB.
     pub(super) is_leaving: bool,

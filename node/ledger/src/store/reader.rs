@@ -12,7 +12,7 @@ use crate::records::{self, HeadRecord};
 use crate::storage::{Batch, Column, Entries, Entry, Storage, StorageError, Store};
 
 /// The number of rows in the first page of a scan. Later pages grow, because most readers need only one small block's
-/// receipts, whereas a takeover reads everything.
+/// receipts, whereas rebuilding a ledger from the external database reads everything.
 const FIRST_PAGE: usize = 32;
 const PAGE_MAX: usize = 16_384;
 
@@ -53,8 +53,8 @@ impl StoreReader {
 
 /// A paged scan of one column of an external database.
 ///
-/// Accounts and slots appear as they were when the scan began. This is needed because a reader of an old state merges
-/// them with history pages that it may have fetched earlier, and that lack later changes.
+/// Accounts and slots appear as they were when the scan began. A reader reconstructs an old state by undoing the
+/// changes in the state history, and the history that it has already fetched cannot undo later writes.
 struct Scan<'a> {
     reader: &'a StoreReader,
     column: Column,
@@ -62,7 +62,7 @@ struct Scan<'a> {
     /// The key at which the next page begins; `None` after the last page or an error.
     next: Option<Vec<u8>>,
     limit: usize,
-    /// The last block whose changes are in `former`.
+    /// The newest block whose changes the scan undoes, by keeping the replaced values in `former`.
     undone_through: Option<u64>,
     /// The original values of the unread rows that have changed since the scan began. An empty value means that the row
     /// did not exist.

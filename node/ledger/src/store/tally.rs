@@ -5,15 +5,16 @@
 
 use std::hash::{BuildHasher, RandomState};
 
-/// The number of cells in each of the table's three parts. The table takes 3 MiB and can identify about twice this many
-/// differing rows.
+/// The number of cells in each of the invertible Bloom lookup table's three parts. The table takes 3 MiB and can
+/// identify about twice this many differing rows.
 const CELLS: usize = 8_192;
 /// The size of a row's identifier in 64-bit words. It holds the row's column, the key's length, and as much of the key
 /// as fits.
 const NAME_WORDS: usize = 12;
 const KEY_BYTES_MAX: usize = 8 * NAME_WORDS - 2;
 
-/// A cell of the lookup table: the sums of the identifiers, content hashes and checksums of its rows, and their count.
+/// A cell of the invertible Bloom lookup table: the sums of the identifiers, content hashes and checksums of its rows,
+/// and their count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Cell {
     name: [u64; NAME_WORDS],

@@ -10,12 +10,12 @@ use super::reader::head;
 use crate::keys;
 use crate::storage::{Batches, Column, Storage, StorageError};
 
-/// Deletes the ledger in the store. The vote log stays.
+/// Deletes the ledger in the external database. The consensus vote log stays.
 pub(super) fn clear(link: &Link, blocks: &mut Claim) -> Result<(), StorageError> {
     write_rows(link, blocks, false)
 }
 
-/// Replaces the ledger in the store with the disk's.
+/// Replaces the ledger in the external database with the disk's.
 pub(super) fn upload(link: &Link, blocks: &mut Claim) -> Result<(), StorageError> {
     link.monitor.progress(StoreState::MovingIn, 0.0);
     clear(link, blocks)?;

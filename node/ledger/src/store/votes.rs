@@ -17,7 +17,7 @@ use crate::vote_log::{RECORD_BYTES_MAX, Record, VoteLog, VoteLogError};
 
 const SUMMARY: u64 = u64::MAX;
 
-/// A shared handle to a group's vote log, which is either a [`VoteLog`] file or in an external database.
+/// A shared handle to a group's consensus vote log, which is either a [`VoteLog`] file or in an external database.
 #[derive(Clone, Debug)]
 pub struct Votes(Arc<Mutex<Place>>);
 
@@ -27,7 +27,7 @@ enum Place {
     Store(StoredVotes),
 }
 
-/// A vote log in an external database. Changes are buffered until the next sync.
+/// A consensus vote log in an external database. Changes are buffered until the next sync.
 #[derive(Debug)]
 pub(super) struct StoredVotes {
     claim: Claim,
@@ -60,14 +60,16 @@ pub fn is_intact_vote(key: &[u8], value: &[u8]) -> bool {
     read(key, value).is_some()
 }
 
-/// The vote log as read from an external database, before it is checked for completeness.
+/// The consensus vote log as read from an external database, before it is checked for completeness.
 #[derive(Debug, Default)]
 pub(super) struct FoundVotes {
     keys: Vec<Box<[u8]>>,
     records: Vec<(u64, Record)>,
-    /// The number of records according to the summary row, or `None` if that row is missing or damaged.
+    /// The number of vote records that the external database should hold, according to a separate summary row. `None`
+    /// if that row is missing or damaged.
     count: Option<u64>,
-    /// The highest `[storage] restored` that the store has seen.
+    /// The highest value of `[storage] restored` that the external database has recorded. An administrator raises that
+    /// setting after restoring the database from a backup.
     pub(super) restored: Option<u64>,
 }
 
@@ -92,13 +94,13 @@ impl FoundVotes {
         Ok(found)
     }
 
-    /// Returns whether all rows are intact, and their number matches the summary row.
+    /// Returns whether all stored vote records are intact, and their number matches the separately stored count.
     pub(super) fn is_complete(&self) -> bool {
         let rows = self.records.len();
         self.count == Some(rows as u64) && self.keys.len() == rows + 1
     }
 
-    /// Opens the vote log for appending, keeping its records. Fails if a row is damaged or missing.
+    /// Opens the consensus vote log for appending, keeping its records. Fails if a row is damaged or missing.
     pub(super) fn resume(self, claim: Claim) -> Result<StoredVotes, StorageError> {
         if !self.is_complete() {
             return Err(StorageError::Corrupt(
@@ -114,7 +116,7 @@ impl FoundVotes {
         })
     }
 
-    /// Replaces all rows with `records`, in one transaction.
+    /// Replaces all consensus votes stored in the external database with `records`, in one transaction.
     pub(super) fn replace(
         self,
         claim: Claim,
@@ -236,7 +238,7 @@ impl Votes {
         }
     }
 
-    /// Returns the owner record of the last write to the external database, or `None` if the log is a file.
+    /// Returns the fencing token of the last write to the external database, or `None` if the log is a file.
     pub(super) fn owner(&self) -> Option<Owner> {
         match &*self.0.lock() {
             Place::File(_) => None,

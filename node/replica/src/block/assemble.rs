@@ -54,7 +54,7 @@ pub struct SealedBlock {
     pub next_readers: Option<Grantees>,
     /// The group's sealers and observers after this block, or `None` if the block does not change the governance state.
     pub next_members: Option<BTreeSet<NodeId>>,
-    /// The recovery document that the block records as its first transaction, if any.
+    /// The quorum-recovery document that the block records as its first transaction, if any.
     pub(crate) carried: Option<BlockRecovery>,
     /// The CPU time that executing the block took on this node, in seconds, excluding speculative work that was
     /// discarded.
@@ -129,7 +129,7 @@ pub struct StageTimes {
 pub struct Exclusions {
     /// Transactions that can never be included: the pool drops them.
     pub unusable: Vec<B256>,
-    /// The transaction that was running when the time budget ended.
+    /// The transaction that was still executing when the leader's time for building the block ran out, if any.
     pub interrupted: Option<InterruptedTransaction>,
 }
 
@@ -154,8 +154,8 @@ pub struct Assembler {
     used: UsedIds,
     ids: ChainIds,
     parallelism: Parallelism,
-    /// Derives the leader's time budget from a block's execution limit in milliseconds. Tests replace this function,
-    /// because execution is metered so that no transaction reliably outlasts the real budget.
+    /// Derives the time that a leader may spend filling a block from the configured execution limit in milliseconds.
+    /// Tests replace this function to force a timeout, which no transaction can cause reliably with the real budget.
     pub(crate) time_budget: fn(u64) -> TimeBudget,
 }
 
@@ -230,8 +230,8 @@ impl Assembler {
         }
     }
 
-    /// Validates and returns the recovery document in the first transaction of `block`, or `None` if there is none.
-    /// `parent` must be the ledger's head. A block that records a recovery is certified by the sealers that the
+    /// Validates and returns the quorum-recovery document in the first transaction of `block`, or `None` if there is
+    /// none. `parent` must be the ledger's head. A block that records a recovery is certified by the sealers that the
     /// recovery names.
     pub(crate) fn carried(
         &self,

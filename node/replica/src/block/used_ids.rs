@@ -20,7 +20,7 @@ pub struct UsedIds {
 }
 
 impl UsedIds {
-    /// Loads the randomids of the ledger's newest blocks.
+    /// Loads the randomids (FISCO's random nonces) of the ledger's newest blocks.
     pub(crate) fn of(ledger: &Ledger) -> Result<Self, LedgerError> {
         let heights = RandomIds::remembered(ledger.head().height);
         let hash = ledger.suite().hash_fn();
@@ -35,8 +35,9 @@ impl UsedIds {
         })
     }
 
-    /// Locks and returns the used randomids against which the block after height `parent` is checked. The calling
-    /// thread also updates the set, so a set at any other height is an internal error.
+    /// Locks and returns the randomids (FISCO's random nonces) against which the block after height `parent` is checked
+    /// for replays. Fails if the set is not at height `parent`, which is a bug, because the calling thread also keeps
+    /// it up to date.
     pub(crate) fn after(&self, parent: u64) -> Result<RwLockReadGuard<'_, RandomIds>, HaltReason> {
         let ids = self.ids.read();
         match ids.head() {
@@ -48,8 +49,8 @@ impl UsedIds {
         }
     }
 
-    /// Returns the randomids of the FISCO transactions in `block`. Pass them to [`Self::follow`] once the block is
-    /// written.
+    /// Returns the randomids (random nonces) of the FISCO transactions in `block`. Pass them to [`Self::follow`] once
+    /// the block is written.
     pub(crate) fn of_block(&self, block: &Block, senders: &[Address]) -> Vec<RandomId> {
         let rows = block.transactions.iter().zip(senders);
         rows.filter_map(|(transaction, sender)| {
@@ -59,12 +60,13 @@ impl UsedIds {
         .collect()
     }
 
-    /// Adds the randomids of a newly written block.
+    /// Adds the randomids (FISCO's random nonces) of a newly written block.
     pub(crate) fn follow(&self, block: Vec<RandomId>) {
         self.ids.write().follow(block);
     }
 
-    /// Empties the set, to simulate a faulty leader.
+    /// Forgets all used randomids (FISCO's random nonces), so that tests can simulate a faulty leader that replays
+    /// transactions.
     #[cfg(test)]
     pub(crate) fn forget(&self) {
         let mut ids = self.ids.write();
@@ -97,7 +99,7 @@ impl UsedIds {
     ///
     /// # Errors
     ///
-    /// Fails if the sender has used the transaction's randomid in a recent block.
+    /// Fails if the sender has used the transaction's randomid (FISCO's random nonce) in a recent block.
     pub fn check_id(&self, recovered: &RecoveredTransaction) -> Result<(), InvalidReason> {
         let Some(fisco) = recovered.transaction.fisco() else {
             return Ok(());

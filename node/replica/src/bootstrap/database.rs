@@ -29,7 +29,7 @@ pub(super) struct Database<'a> {
 }
 
 impl Database<'_> {
-    /// Claims the external database and brings the local copy, `local`, up to date.
+    /// Takes exclusive ownership of the external database and brings the local copy, `local`, up to date.
     ///
     /// Returns `None` if the group is to run on its local disk alone. The caller must then reopen the ledger's folder,
     /// because a new ledger may be waiting to replace the old one.

@@ -275,7 +275,8 @@ impl OpenReplica {
     }
 }
 
-/// Returns whether the node must abstain as if it had lost its vote log, although the log would let it vote.
+/// Returns whether this node may have cast votes that its vote log lacks, and so must not vote yet. That is the case if
+/// its data are an old copy, or if the log assumes a new group although the ledger may have come from a snapshot.
 fn may_lack_votes(spec: &GroupSpec, ledger: &Ledger, trusted: &Trusted, log: &[Record]) -> Result<bool, HaltReason> {
     let seen_height = spec
         .checkpoint
@@ -294,8 +295,8 @@ fn may_lack_votes(spec: &GroupSpec, ledger: &Ledger, trusted: &Trusted, log: &[R
     Ok(may_be_from_snapshot && Abstention::rests_on_a_new_group(log))
 }
 
-/// Raises an alarm for each difference between block 0 (`left`), which takes precedence, and `group.N.genesis`. Without differences, clears
-/// the metric.
+/// Raises an alarm for each difference between the genesis stored in block 0 (`left`), which takes precedence, and the
+/// file `group.N.genesis`. If there are none, clears the `genesis_differs` metric.
 pub fn report_genesis_edits(group: GroupId, differences: &[GenesisDifference], metrics: &dyn Metrics) {
     metrics.genesis_differs(!differences.is_empty());
     for difference in differences {

@@ -34,8 +34,8 @@ pub fn build(joiner: &Joiner<'_>, last: u64, folder: &Path) -> Result<Ledger, Jo
 
 /// Returns whether the existing vote log can be kept when a ledger of the given height is restored.
 ///
-/// A log that is older than the backup must be discarded: it may lack later votes, and the node would never fetch a
-/// certificate that reveals this.
+/// A log that is older than the backup must be discarded: it may lack later votes, and the node would not notice,
+/// because it looks for its own missing votes only in what peers send it.
 ///
 /// # Errors
 ///

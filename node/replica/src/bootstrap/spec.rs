@@ -24,9 +24,10 @@ pub struct GroupSpec {
     pub config: GroupConfig,
     /// The Keccak-256 hash of the text of `group.N.ini`, or `None` if the file does not exist.
     pub settings_digest: Option<B256>,
-    /// The recovery document that the administrator has installed as `group.N.recovery`, if any.
+    /// The quorum-recovery document that the administrator has installed as `group.N.recovery`, if any.
     pub installed: RecoveryFile,
-    /// The contents of `group.N.checkpoint`, or `None` if the group is not known to have had any blocks.
+    /// The contents of `group.N.checkpoint`, the file that records a trusted block and the height that this node has
+    /// reached. It is `None` if the group is not known to have had any blocks.
     pub checkpoint: Option<CheckpointFile>,
     /// The folder of this group's data.
     pub folder: PathBuf,
@@ -39,13 +40,13 @@ pub struct GroupSpec {
 }
 
 impl GroupSpec {
-    /// Returns the checkpoint in `group.N.checkpoint`, if it has one.
+    /// Returns the trusted block that the ledger must contain, if `group.N.checkpoint` names one.
     pub fn trusted_checkpoint(&self) -> Option<&Checkpoint> {
         self.checkpoint.as_ref()?.checkpoint.as_ref()
     }
 
-    /// Returns the roots of trust for verifying blocks from elsewhere: the configured genesis, checkpoint and recovery
-    /// document.
+    /// Returns the roots of trust for verifying blocks from elsewhere: the configured genesis, checkpoint and
+    /// quorum-recovery document.
     pub fn trust(&self, suite: &Arc<dyn Suite>) -> Trust {
         crate::checkpoint::trust(&self.genesis, suite, self.trusted_checkpoint(), &self.installed)
     }

@@ -17,8 +17,9 @@ use crate::halt_reason::HaltReason;
 const FOREIGN_SIGNATURES_MAX: usize = 4;
 
 impl Driver {
-    /// Verifies a peer's consensus message and passes it to the consensus. If the message was rebuilt from its compact
-    /// form, `admitted` is the role under which it has already passed [`Self::admit_block`].
+    /// Verifies a peer's consensus message and passes it to the consensus. `admitted` is set if the message arrived
+    /// with short transaction ids and was rebuilt; it names the kind of message for which the rate limit in
+    /// [`Self::admit_block`] was already applied.
     pub(super) fn message(
         &mut self,
         peer: &NodeId,

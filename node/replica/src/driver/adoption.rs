@@ -16,15 +16,15 @@ use crate::recovery::{
     AdoptedRecovery, RecoveryFile, RecoveryStatus, evaluate, recorded_recoveries, recovery_in_force,
 };
 
-/// The recovery state of the consensus task.
+/// The consensus task's progress in applying a quorum-recovery document, which restarts a group with new sealers.
 #[derive(Debug, Default)]
 pub(super) struct RecoveryState {
     pub(super) installed: RecoveryFile,
-    /// The recovery adopted for the height above the head, according to the vote log.
+    /// The quorum-recovery document adopted for the height above the head, according to the vote log.
     pub(super) adopted: Option<AdoptedRecovery>,
     status: RecoveryStatus,
-    /// The recovery in a peer's next block, if this node refused the block because its administrator has not installed
-    /// that recovery.
+    /// The quorum-recovery document in a peer's next block, if this node refused the block because its administrator
+    /// has not installed that recovery.
     offered: Option<RecoveredHeight>,
 }
 
@@ -40,7 +40,7 @@ impl RecoveryState {
 }
 
 impl Driver {
-    /// Handles a change of the recovery file.
+    /// Handles a change of the quorum-recovery file.
     pub(super) fn install(&mut self, installed: RecoveryFile) -> Result<(), HaltReason> {
         self.recovery.installed = installed.clone();
         // Extend the abstention, if necessary, before the executor can import the block that records the recovery.
@@ -58,8 +58,8 @@ impl Driver {
         self.check_recovery()
     }
 
-    /// Returns the height through which the node must abstain from voting because its ledger is behind its vote log, or
-    /// `None` if the current abstention, `through`, needs no extension.
+    /// Returns the height through which the node must not vote because its ledger is behind its vote log. Returns
+    /// `None` if `through`, the height through which it already withholds its votes, needs no extension.
     pub(super) fn behind(&self, through: Option<u64>) -> Option<u64> {
         let ledger = &self.context.ledger;
         let installed = self.recovery.installed.document(ledger).ok().flatten();
@@ -67,8 +67,8 @@ impl Driver {
         self.abstention.behind(through, ledger.head().height, installed)
     }
 
-    /// Raises an alarm because a peer's block records a recovery that is not installed on this node. The alarm lasts
-    /// until the node has a block at that height or its recovery file changes.
+    /// Raises an alarm because a peer's block records a quorum-recovery document that is not installed on this node.
+    /// The alarm lasts until the node has a block at that height or its recovery file changes.
     pub(super) fn recovery_offered(&mut self, peer: NodeId, offered: RecoveredHeight) -> Result<(), HaltReason> {
         if self.recovery.offered.replace(offered) != Some(offered) {
             let group = self.context.ledger.genesis().group_id;
@@ -83,14 +83,14 @@ impl Driver {
         self.check_recovery()
     }
 
-    /// Returns the recovery that this node has adopted for the next block, if any.
+    /// Returns the quorum-recovery document that this node has adopted for the next block, if any.
     pub(super) fn adopted(&self) -> Option<&AdoptedRecovery> {
         let head = self.context.ledger.head().height;
         self.recovery.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// Returns the most recent recovery: the one adopted for the next block, or else the last one recorded in the
-    /// ledger.
+    /// Returns the most recent quorum-recovery document: the one adopted for the next block, or else the last one
+    /// recorded in the ledger.
     pub(super) fn recovered(&self) -> Result<Option<RecoveredHeight>, HaltReason> {
         if let Some(adopted) = self.adopted() {
             return Ok(Some(adopted.recovered()));
@@ -98,8 +98,8 @@ impl Driver {
         recovery_in_force(&self.context.ledger, u64::MAX)
     }
 
-    /// Sets the signing domains, which change with each recovery, for verifying peers' messages and for signing this
-    /// node's vote sequence numbers.
+    /// Sets the signing domains, which change with each quorum-recovery document, for verifying peers' messages and for
+    /// signing this node's vote sequence numbers.
     pub(super) fn set_domains(&mut self, domains: Domains) -> Result<(), HaltReason> {
         if std::mem::replace(&mut self.domains, domains) != domains
             && let Some(current) = domains.recovered()
@@ -113,8 +113,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Compares the recovery file with the ledger, starts to adopt the recovery if it is due, and updates the alarm
-    /// metric. Call this after each block and each change of the file.
+    /// Compares the quorum-recovery file with the ledger, starts to adopt the recovery if it is due, and updates the
+    /// alarm metric. Call this after each block and each change of the file.
     pub(super) fn check_recovery(&mut self) -> Result<(), HaltReason> {
         // The file stays installed permanently, and no later block can undo a recorded recovery, so it need not be
         // evaluated again.
@@ -168,8 +168,8 @@ impl Driver {
         }
     }
 
-    /// Records a recovery in the vote log and restarts the consensus with its sealers. This is called once the executor
-    /// has confirmed that it accepts only this recovery's blocks.
+    /// Records a quorum-recovery document in the vote log and restarts the consensus with its sealers. This is called
+    /// once the executor has confirmed that it accepts only this recovery's blocks.
     pub(super) fn adopt(&mut self, adopted: AdoptedRecovery) -> Result<(), HaltReason> {
         let head = self.context.ledger.head();
         if !adopted.is_next(head.height) || self.decided > head.height {
@@ -204,8 +204,9 @@ impl Driver {
         self.begin(abstains)
     }
 
-    /// Ends the node's abstention from voting if the adopted recovery names the vote log's current incarnation. Returns
-    /// `Some(0)` in that case, as the abstention height with which to restart the consensus.
+    /// Lets a node that may have lost votes vote again, if the adopted quorum-recovery document lists the current
+    /// random identifier (incarnation) of its vote log. Returns `Some(0)` in that case, as the height through which the
+    /// restarted consensus must withhold its votes.
     pub(super) fn free_votes(&mut self) -> Result<Option<u64>, HaltReason> {
         let incarnation = self.context.incarnation.get();
         let named = self
@@ -219,7 +220,7 @@ impl Driver {
         Ok(Some(0))
     }
 
-    /// Returns the sealers that vote on the next block, taking an adopted recovery into account.
+    /// Returns the sealers that vote on the next block, taking an adopted quorum-recovery document into account.
     pub(super) fn next_sealers(&self) -> althing_types::SealerSet {
         match self.adopted() {
             Some(adopted) => adopted.recovery.sealers.clone(),
@@ -227,8 +228,8 @@ impl Driver {
         }
     }
 
-    /// Returns the digest of an adopted recovery that no block records yet. It counts as pending work, so that the
-    /// consensus produces that block.
+    /// Returns the digest of an adopted quorum-recovery document that no block records yet. It counts as pending work,
+    /// so that the consensus produces that block.
     pub(super) fn recovery_to_record(&self) -> Option<althing_types::B256> {
         self.adopted().map(|adopted| adopted.digest)
     }

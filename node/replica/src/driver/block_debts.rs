@@ -59,7 +59,8 @@ impl BlockDebts {
         self.debts.entry(debtor).or_default().last = hash;
     }
 
-    /// Charges CPU time to a sender without naming a block, as when a compact message is still being rebuilt.
+    /// Charges CPU time to a sender without naming a block, as when the block is still being rebuilt from short
+    /// transaction ids.
     pub(super) fn add(&mut self, debtor: Debtor, micros: u64, now_ms: u64) {
         let debt = self.debts.entry(debtor).or_default();
         debt.micros = debt.micros.saturating_add(micros);

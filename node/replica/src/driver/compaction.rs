@@ -43,7 +43,7 @@ impl Driver {
     }
 
     /// Decodes and dispatches a frame that a peer sent to the consensus task: a consensus message, a message of the
-    /// compact block protocol, or one of the rollback check.
+    /// compact block protocol, or a message that checks whether a sealer's external database has lost votes.
     pub(super) fn receive(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
         let taken = match Message::decode(payload) {
             Ok(None) => match rollback_check::Message::decode(payload) {
@@ -118,8 +118,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Advances the rebuilding of compact messages: passes complete messages to the consensus, and requests
-    /// transactions that have been missing for too long.
+    /// Advances the rebuilding of compact messages, whose blocks have short ids in place of transactions: passes
+    /// complete messages to the consensus, and requests transactions that have been missing for too long.
     ///
     /// A sender's votes are not held back behind its incomplete proposal, because the votes of other sealers can
     /// overtake a proposal anyway.

@@ -6,7 +6,7 @@
 #[derive(Debug, Default)]
 pub(super) struct Heartbeat {
     last_block_ms: u64,
-    /// Whether the consensus was last told that a heartbeat block is due.
+    /// Whether the consensus was last told that a heartbeat (an idle group's periodic empty block) is due.
     is_due: bool,
 }
 
@@ -19,13 +19,13 @@ impl Heartbeat {
         }
     }
 
-    /// Restarts the heartbeat timer because a block was decided or imported at `now_ms`.
+    /// Restarts the timer for an idle group's next empty block, because a block was decided or imported at `now_ms`.
     pub(super) const fn restart(&mut self, now_ms: u64) {
         self.last_block_ms = now_ms;
     }
 
-    /// Returns the time at which the next heartbeat block is due, or `None` if `period_ms` is 0, which disables
-    /// heartbeats.
+    /// Returns the time at which the next heartbeat (an idle group's empty block) is due, or `None` if `period_ms` is
+    /// 0, which disables heartbeats.
     fn due_ms(&self, period_ms: u64) -> Option<u64> {
         (period_ms > 0).then(|| self.last_block_ms.saturating_add(period_ms))
     }
@@ -40,7 +40,8 @@ impl Heartbeat {
         self.due_ms(period_ms).filter(|_| !self.is_due)
     }
 
-    /// Returns whether a heartbeat block is due, or `None` if the answer has not changed since the last call.
+    /// Returns whether a heartbeat (an idle group's periodic empty block) is due, or `None` if the answer has not
+    /// changed since the last call.
     pub(super) fn update(&mut self, period_ms: u64, now_ms: u64) -> Option<bool> {
         let is_due = self.is_due(period_ms, now_ms);
         (std::mem::replace(&mut self.is_due, is_due) != is_due).then_some(is_due)

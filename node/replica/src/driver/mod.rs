@@ -46,7 +46,8 @@ use crate::recovery::AdoptedRecovery;
 use crate::sync::SyncEvent;
 use crate::task::{NextPoll, Task};
 
-/// The minimum interval between two blocks from a member that is not a sealer.
+/// The minimum interval, in milliseconds, between two blocks that the consensus task decodes from a member that is not
+/// a sealer.
 const BLOCK_OF_OTHERS_MS: u64 = 1_000;
 /// The minimum interval between two log lines about one equivocating sealer.
 const EVIDENCE_LOG_INTERVAL_MS: u64 = 60_000;
@@ -57,8 +58,8 @@ pub(crate) struct Driver {
     events: Events<DriverEvent>,
     inbox: Arc<dyn Inbox>,
     is_started: bool,
-    /// The height through which the node abstains from voting at start-up, or `None` if the vote log determines it.
-    /// `u64::MAX` means until the sync task has found a safe height.
+    /// The height through which the node casts no votes after start-up, because it may have lost earlier ones, or
+    /// `None` if the vote log determines it. `u64::MAX` means until the sync task has found a safe height.
     first_abstention: Option<u64>,
     /// The timeout of view 0 that was last passed to the consensus.
     timeout_ms: u64,
@@ -177,7 +178,8 @@ impl Driver {
         self.check_recovery()
     }
 
-    /// Handles the event, the timers that are due, and one message. Taking turns keeps a flood of messages from delaying the others.
+    /// Handles `event`, the timers that are due, and one peer message. Only one message is handled per call, so that a
+    /// flood of them cannot delay events and timers.
     fn work(&mut self, event: Option<DriverEvent>) -> Result<(), HaltReason> {
         if let Some(event) = event {
             self.handle(event)?;
@@ -365,7 +367,8 @@ impl Driver {
     /// Checks whether the vote log has lost votes, as after restoring a backup. `signed` is the greatest height at
     /// which a received certificate or proposal contains this node's signature.
     ///
-    /// If that is above all logged votes, the node abstains until sync has determined a safe height (spec/ledger.md 3).
+    /// If that is above all logged votes, the node stops voting, and sync determines the height from which it cannot
+    /// contradict a lost vote (spec/ledger.md 3).
     fn detect_lost_votes(&mut self, signed: Option<u64>) -> Result<(), HaltReason> {
         let lost = self.abstention.cited(signed, self.is_writing());
         lost.map_or(Ok(()), |lost| self.abstain(lost))
@@ -381,7 +384,8 @@ impl Driver {
         self.begin(Some(u64::MAX))
     }
 
-    /// Tells the consensus whether transactions or a recovery are waiting for a block, and updates the pool's metrics.
+    /// Tells the consensus whether transactions or a quorum-recovery document are waiting for a block, and updates the
+    /// pool's metrics.
     fn pool_changed(&mut self) -> Result<(), HaltReason> {
         let to_record = self.recovery_to_record();
         let (size, first) = self.context.pool.with(|pool| {

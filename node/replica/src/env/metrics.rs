@@ -14,8 +14,8 @@ pub trait Metrics: Debug + Send + Sync {
     /// Reports whether the genesis file differs from the genesis stored in block 0.
     fn genesis_differs(&self, differs: bool) {}
 
-    /// Reports whether the node is refusing a recovery document, either in `group.N.recovery` or in a peer's next
-    /// block.
+    /// Reports whether the node is refusing a quorum-recovery document, either in `group.N.recovery` or in a peer's
+    /// next block.
     fn recovery_refused(&self, refused: bool) {}
 
     /// Reports the height of a detected fork that no administrator has resolved yet, or `None` if there is none.

@@ -24,7 +24,7 @@ use crate::task::{TaskFactory, TaskKind};
 /// The parts of the environment that a replica needs from the moment it is opened.
 #[derive(Clone, Debug)]
 pub struct Environment {
-    /// The hash and signature algorithms of the consortium's edition (standard or SM).
+    /// The hash and signature algorithms of the consortium's cryptographic edition (standard or SM).
     pub suite: Arc<dyn Suite>,
     /// The storage engines and file system, with the cipher if the node encrypts its data.
     pub engines: Engines,

@@ -26,7 +26,7 @@ pub enum Module {
 
 /// The authenticated connections of one group. No method blocks, and any message may be lost.
 pub trait Network: Debug + Send + Sync {
-    /// Starts to queue the messages for a module, until the returned inbox is dropped.
+    /// Starts to queue the messages for one component, such as block sync, until the returned inbox is dropped.
     fn listen(&self, module: Module, listener: Box<dyn Listener>) -> Box<dyn Inbox>;
 
     /// Sends a message to a peer, or drops it if the peer is not connected.
@@ -38,7 +38,8 @@ pub trait Network: Debug + Send + Sync {
     /// Disconnects a peer for a message that no honest node sends.
     fn punish(&self, peer: &NodeId);
 
-    /// Reserves connection slots for these members, among which the sealers have precedence. It replaces the earlier reservation.
+    /// Gives the group's members, and above all its sealers, priority over other peers when the connection limit is
+    /// reached. It replaces the sets of the previous call.
     fn reserve_connections(&self, members: &BTreeSet<NodeId>, sealers: &SealerSet);
 
     /// Returns the connected peers that announce this group, whether or not they are members.
@@ -50,10 +51,12 @@ pub trait Network: Debug + Send + Sync {
     /// Names a peer for a log message.
     fn describe(&self, peer: &NodeId) -> String;
 
-    /// Returns the total number of bytes received from a peer on the bulk (low-priority) lane, for all groups.
+    /// Returns the total number of bytes received from a peer on the low-priority connection for bulk data, for all
+    /// groups.
     fn received_bytes(&self, peer: &NodeId) -> u64;
 
-    /// Returns the number of bytes that wait to be sent to a peer on the bulk (low-priority) lane, for all groups.
+    /// Returns the number of bytes that wait to be sent to a peer on the low-priority connection for bulk data, for all
+    /// groups.
     fn queued_bytes(&self, peer: &NodeId) -> usize;
 
     /// Returns how long the node must wait before it sends more blocks, to stay within `outgoing_bandwidth_limit`.
@@ -74,6 +77,7 @@ pub trait Inbox: Send + Sync {
     /// Returns whether the inbox is empty.
     fn is_empty(&self) -> bool;
 
-    /// Passes the next message and its sender to `handle`, and charges the time to that sender. Returns false if none waits.
+    /// Passes the next message and its sender to `handle`, or returns `false` if the inbox is empty. The time that
+    /// `handle` takes is charged to the sender, so that peers share the processing time fairly.
     fn serve(&self, handle: &mut dyn FnMut(&NodeId, &Bytes)) -> bool;
 }

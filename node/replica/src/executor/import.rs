@@ -148,9 +148,10 @@ impl Executor {
 pub(super) enum ImportError {
     /// The peer sent an invalid block or certificate.
     Peer(String),
-    /// The block lacks the recovery that this node follows at that height. Both nodes may be honest.
+    /// The block does not record the quorum-recovery document that this node follows at that height. Both nodes may be
+    /// honest.
     OtherRecovery(String),
-    /// The block carries a valid recovery that this node has not been told to follow.
+    /// The block records a valid quorum-recovery document that this node's administrator has not installed.
     NotInstalled(RecoveredHeight),
     /// The block at this height does not extend this node's latest block. The peer may be honest and on another branch,
     /// and must stay connected so that a fork can be proved.

@@ -43,7 +43,7 @@ pub(crate) struct Executor {
     context: Arc<Context>,
     jobs: Events<Job>,
     installed: RecoveryFile,
-    /// The recovery that this node has adopted, according to its vote log.
+    /// The quorum-recovery document that this node has adopted, according to its vote log.
     adopted: Option<AdoptedRecovery>,
     candidates: HashMap<B256, SealedBlock>,
     progress: Progress,

@@ -12,13 +12,14 @@ use crate::halt_reason::HaltReason;
 use crate::recovery::{AdoptedRecovery, BlockRecovery, facts, recording};
 
 impl Executor {
-    /// Returns the recovery that the next block must record, if any.
+    /// Returns the quorum-recovery document that the next block must record, if any.
     pub(super) fn required_recovery(&self) -> Option<&AdoptedRecovery> {
         let head = self.context.ledger.head().height;
         self.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// Returns the transaction that records the adopted recovery, if the next block must begin with one.
+    /// Returns the transaction that records the adopted quorum-recovery document, if the next block must begin with
+    /// one.
     pub(super) fn first(&self, slot: Slot) -> Option<RecoveredTransaction> {
         let context = &self.context;
         let made = recording(
@@ -30,8 +31,8 @@ impl Executor {
             .ok()
     }
 
-    /// Checks that a proposed block records the recovery that this node has adopted, or no recovery if it has adopted
-    /// none.
+    /// Checks that a proposed block records the quorum-recovery document that this node has adopted, or no recovery if
+    /// it has adopted none.
     pub(super) fn check_recovery(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
         let found = sealed.carried.as_ref().map(|carried| carried.digest);
         let wanted = self.required_recovery().map(|adopted| adopted.digest);
@@ -47,8 +48,8 @@ impl Executor {
         }
     }
 
-    /// Returns the recovery that a peer's block records, if any. Fails unless this agrees with the recovery, or the
-    /// lack of one, that this node follows at that height.
+    /// Returns the quorum-recovery document that a peer's block records, if any. Fails unless this agrees with the
+    /// recovery, or the lack of one, that this node follows at that height.
     pub(super) fn recovery_of(&self, block: &Block) -> Result<Option<BlockRecovery>, ImportError> {
         let context = &self.context;
         let carried = context.assembler.carried(&context.ledger, &self.head(), block);

@@ -40,10 +40,11 @@ pub enum ForkMessage {
     BlockRefs(Vec<BlockRef>),
     /// The sender's certified block at the first height at which the two ledgers differ, offered as proof of a fork.
     Claim(Box<Certified>),
-    /// The sender's own conflicting block, in reply to a valid `Claim`. It ends the exchange.
+    /// The sender's own conflicting block, in reply to a valid proof of a fork (`Claim`). It ends the exchange.
     Answer(Box<Certified>),
-    /// Asks for a sample of the block hashes in a range, or for a `Claim` if the range is short. It reveals nothing
-    /// about the sender's blocks, so a node sends it to peers that are not members on its own branch.
+    /// Asks for a sample of the block hashes in a range, or for the conflicting block (a `Claim`) if the range is
+    /// short. It reveals nothing about the sender's blocks, so a node sends it to peers that are not members on its own
+    /// branch.
     Request(HeightRange),
 }
 

@@ -113,7 +113,8 @@ fn advance(context: &Context, peer: &NodeId, step: Option<Step>) {
 }
 
 /// Records a fork if the peer's block proves one, and returns this node's conflicting block if it should be sent in
-/// reply. A peer is not punished for a block that proves nothing, because it may be on the other side of a recovery.
+/// reply. A peer is not punished for a block that proves nothing, because it may honestly follow a different
+/// quorum-recovery document, or none.
 fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certified> {
     let ledger = &context.ledger;
     let height = other.certificate.height;
@@ -155,8 +156,9 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
     Some(own.block)
 }
 
-/// Returns whether a conflicting block is below the checkpoint, and no more of the checkpoint's sealers have signed it than may be faulty.
-/// Former sealers can make such a block at any time, so it says nothing about the group.
+/// Returns whether a conflicting block can be ignored: it is at or below the trusted checkpoint, and no more of the
+/// checkpoint's sealers have signed it than may be faulty. Former sealers can forge such a block at any time with their
+/// old keys, so it is no evidence of a real fork.
 fn is_refuted_by_checkpoint(context: &Context, own: &Decided, other: &Certified) -> bool {
     let trust = context.trust();
     let Some(anchor) = trust.anchor().filter(|anchor| own.height() <= anchor.height) else {

@@ -46,14 +46,14 @@ pub(super) fn compare(block_refs: &[BlockRef], hash_at: impl Fn(u64) -> Option<B
     None
 }
 
-/// A certified block of this node's ledger, with the genesis hash, sealers and recovery needed to verify a certificate
-/// at its height.
+/// A certified block of this node's ledger, with the genesis hash, sealers and quorum-recovery document needed to
+/// verify a certificate at its height.
 #[derive(Debug)]
 pub(super) struct Decided {
     pub(super) block: Certified,
     pub(super) genesis: B256,
     pub(super) sealers: SealerSet,
-    /// The digest of the most recent recovery at or below the block's height, if any.
+    /// The digest of the most recent quorum-recovery document at or below the block's height, if any.
     pub(super) recovery: Option<B256>,
 }
 
@@ -62,8 +62,9 @@ impl Decided {
         self.block.header.number
     }
 
-    /// Returns whether `other` is a different block that the same sealers have validly certified at this height. The
-    /// two sides of a recovery sign in different domains, so a block from one side proves nothing on the other.
+    /// Returns whether `other` is a different block that the same sealers have validly certified at this height. A
+    /// quorum-recovery document changes the signing domain, so a block that was certified under a different document
+    /// does not count.
     pub(super) fn conflicts_with(&self, other: &Certified, protocol: &dyn Protocol, suite: &dyn Suite) -> bool {
         let Certified { header, certificate } = other;
         let height = self.height();

@@ -15,7 +15,8 @@ use super::message::Certified;
 use super::rules::Decided;
 use crate::env::{Inbox, Metrics};
 
-/// The minimum interval between two comparisons with one member. A search whose message was lost begins again after it.
+/// The minimum interval, in milliseconds, between two searches for a fork with the same member. If a message is lost,
+/// the search starts again after this time.
 const COMPARE_PAUSE_MS: u64 = 5_000;
 
 /// The state of a group's fork detection. It has no task of its own: the sync task calls [`tick`](super::tick).

@@ -33,8 +33,8 @@ pub(crate) struct Builder<'a> {
 
 impl<'a> Builder<'a> {
     /// Starts to build a ledger in `storage`. `origin` is an existing ledger of this node and group, which provides
-    /// block 0. The caller must have verified the commitment `commitment`. The new ledger gets the blocks in `heights`, the
-    /// last of which is the snapshot's block.
+    /// block 0. The caller must have verified `commitment`, the snapshot's certified hashes. The new ledger gets the
+    /// blocks in `heights`, the last of which is the snapshot's block.
     pub(crate) fn new(
         origin: &'a Ledger,
         storage: Arc<dyn Storage>,

@@ -93,7 +93,8 @@ impl fmt::Display for Progress {
 
 /// Builds a verified ledger from an untrusted backup or external database.
 pub struct Joiner<'a> {
-    /// The group's configuration. Its genesis, checkpoint and installed recovery are the only inputs that are trusted.
+    /// The group's configuration. Its genesis, checkpoint and installed quorum-recovery document are the only inputs
+    /// that are trusted.
     pub spec: &'a GroupSpec,
     pub env: &'a Environment,
     pub source: &'a dyn Source,
@@ -107,11 +108,12 @@ pub struct Joiner<'a> {
 }
 
 impl Joiner<'_> {
-    /// Returns the height of the source's last block that no installed recovery has abandoned.
+    /// Returns the height of the last usable block in the backup or external database. Blocks that an installed
+    /// quorum-recovery document has abandoned do not count.
     ///
     /// # Errors
     ///
-    /// Fails if the source's block at a recovery's height cannot be read or decoded.
+    /// Fails if the source's block at such a document's height cannot be read or decoded.
     pub fn last_height(&self) -> Result<u64, JoinError> {
         let heights = self.source.heights();
         for installed in self
@@ -167,8 +169,9 @@ impl Joiner<'_> {
     /// Builds a ledger that ends at block `last` in the empty storage `target`. `scratch` is temporary space that can
     /// be deleted afterwards.
     ///
-    /// If the source ends below the checkpoint, only its certificates can be checked. The node then neither votes nor
-    /// is ready until its peers have linked the ledger to the checkpoint, or a recovery has replaced the checkpoint.
+    /// If the source ends below the trusted checkpoint, only its certificates can be checked. The node then neither
+    /// votes nor is ready until its peers have linked the ledger to the checkpoint, or a quorum-recovery document has
+    /// replaced the checkpoint.
     ///
     /// # Errors
     ///

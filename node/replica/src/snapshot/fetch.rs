@@ -25,14 +25,14 @@ use crate::task::Timer;
 const PATIENCE_MS: u64 = 180_000;
 const POLL_MS: u64 = 50;
 
-/// The reason why a download by the join task ended early.
+/// The reason why a download of a snapshot, headers or old blocks ended early.
 #[derive(Debug)]
 pub(super) enum Break {
     /// The group is stopping or has halted.
     Stopped,
     /// The peers did not deliver usable data, for the given reason. The download will be retried.
     Stalled(String),
-    /// A local fault occurred, such as a disk failure or a ledger that contradicts the checkpoint.
+    /// A local fault occurred, such as a disk failure or a ledger that contradicts the trusted checkpoint.
     Fatal(HaltReason),
 }
 
@@ -58,7 +58,8 @@ impl From<JoinError> for Break {
     }
 }
 
-/// A completely downloaded, unverified item, and the peer that sent it.
+/// A completely downloaded, unverified piece of data, such as a range of snapshot chunks or blocks, and the peer that
+/// sent it.
 pub(super) struct Delivery {
     pub(super) peer: NodeId,
     pub(super) item: Item,
@@ -69,7 +70,7 @@ pub(super) struct Delivery {
 pub(super) struct Fetch {
     pub(super) context: Arc<Context>,
     pub(super) downloads: Downloads,
-    /// The peers that have delivered at least one valid item.
+    /// The peers that have delivered at least one valid piece of the download.
     pub(super) senders: BTreeSet<NodeId>,
     inbox: Box<dyn Inbox>,
     timer: Timer,

@@ -23,8 +23,8 @@ use crate::join::builder::Builder;
 use crate::sync::Status;
 
 const LOOK_MS: u64 = 500;
-/// How long to wait for more peers after the first one with a snapshot appears, in milliseconds. A single peer may be a
-/// former member.
+/// How long to wait for more peers after the first one with a snapshot appears, in milliseconds. The first peer alone
+/// is not relied on, because it may be a former member with an outdated chain.
 const SETTLE_MS: u64 = 2_000;
 /// The number of failed attempts to find a snapshot after which sync may fetch block 1 instead, provided that some
 /// peer's chain is too short to have a snapshot.

@@ -34,7 +34,7 @@ use crate::event::DriverEvent;
 use crate::snapshot::fetch::{Break, Fetch};
 use crate::task::{AsyncTask, TaskKind};
 
-/// The polling interval of the join task while it waits for peers or for sync, in milliseconds.
+/// The polling interval of the snapshot download (join) task while it waits for peers or for sync, in milliseconds.
 const IDLE_MS: u64 = 250;
 
 /// Starts the task that serves snapshots, and the join task.
@@ -52,9 +52,9 @@ pub(crate) fn start(context: &Arc<Context>, folders: Folders) -> io::Result<()> 
     context.spawn(TaskKind::Join, || AsyncTask::new(run))
 }
 
-/// Runs the join task, which fetches a snapshot, the headers below the checkpoint, and old blocks as needed. It ends
-/// only when a snapshot is complete or the group stops, because a checkpoint above the ledger's head can be installed
-/// at any time.
+/// Runs the join task, which fetches a snapshot, the headers below the trusted checkpoint, and old blocks as needed. It
+/// ends only when a snapshot is complete or the group stops, because a checkpoint above the ledger's head can be
+/// installed at any time.
 async fn run(fetch: &mut Fetch, folders: &Folders) -> Result<(), Break> {
     let context = Arc::clone(&fetch.context);
     if context.joining.may_join() && join::run(fetch, folders).await? {

@@ -58,8 +58,8 @@ impl Joining {
         }
     }
 
-    /// Returns why the search for a snapshot or for the checkpoint's headers is failing, if it is. Any peer can cause
-    /// such a failure, so it is only an explanation and must not by itself make the node unready.
+    /// Returns why the search for a snapshot or for the trusted checkpoint's headers is failing, if it is. Any peer can
+    /// cause such a failure, so it is only an explanation and must not by itself make the node unready.
     pub(crate) fn failure(&self) -> Option<String> {
         match &*self.stage.lock() {
             Stage::Failing { why, .. } => Some(why.clone()),

@@ -8,7 +8,7 @@ use althing_types::{RecoveredTransaction, Transaction, U256};
 
 use super::scheduler::Origin;
 
-/// The nonce or randomid that identifies a transaction among those of its sender. The pool holds at most one
+/// The nonce or FISCO randomid that identifies a transaction among those of its sender. The pool holds at most one
 /// transaction per sender and slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Slot {
@@ -19,7 +19,7 @@ pub enum Slot {
 }
 
 impl Slot {
-    /// Returns the nonce or randomid of `transaction`.
+    /// Returns the nonce or FISCO randomid of `transaction`.
     pub fn of(transaction: &Transaction) -> Self {
         match transaction.envelope() {
             Envelope::Ethereum(envelope) => Self::Nonce(envelope.nonce()),
@@ -39,8 +39,8 @@ pub(super) struct PooledTransaction {
     pub(super) sequence: Option<u64>,
     /// The transaction's position in the order of arrival in the pool.
     pub(super) arrival: u64,
-    /// The client that delivered this transaction. Scheduling instead uses the client that delivered the account's
-    /// first pooled transaction.
+    /// The client that submitted this transaction. It may differ from the client that is charged for it in fair
+    /// scheduling, which is the one that submitted the sender's first pooled transaction.
     pub(super) carrier: Origin,
 }
 
@@ -58,7 +58,8 @@ pub(super) struct SenderQueue {
     pub(super) first_missing: u64,
     /// The sender's pending Ethereum transactions, keyed by nonce. No nonce is below `next`.
     pub(super) waiting: BTreeMap<u64, PooledTransaction>,
-    /// The sender's pending FISCO transactions, keyed by randomid. They have no order, so all are executable.
+    /// The sender's pending FISCO transactions, keyed by randomid (FISCO's random nonce). They have no order, so all
+    /// are executable.
     pub(super) unordered: BTreeMap<U256, PooledTransaction>,
 }
 

@@ -39,7 +39,7 @@ pub enum PoolError {
     /// A pending transaction with this nonce offers at least the same tip.
     #[error("replacement transaction underpriced")]
     ReplacementUnderpriced,
-    /// The sender has another pending transaction with this randomid.
+    /// The sender has another pending transaction with this randomid (FISCO's random nonce).
     #[error("randomid already used: another transaction of the account with randomid {0} waits here")]
     RandomIdWaits(U256),
     /// The transaction is valid on any chain (it lacks EIP-155 protection, or has an authorisation for chain id 0), so
@@ -58,7 +58,7 @@ pub enum PoolError {
     #[error("transaction takes longer than a block may; divide its work")]
     TooLong,
     /// The transaction calls the governance contract's `recover()`. Only a block's leader may make that call, from its
-    /// installed recovery file.
+    /// installed quorum-recovery file.
     #[error("recover() is not called by a transaction; install the recovery on the nodes (althing recover)")]
     Recovery,
     #[error("txpool is full")]
@@ -107,7 +107,7 @@ impl PoolError {
 /// Validates transactions against a group's rules before they enter the pool.
 #[derive(Debug)]
 pub struct Admission {
-    /// The hash and signature algorithms of the consortium's edition (standard or SM).
+    /// The hash and signature algorithms of the consortium's cryptographic edition (standard or SM).
     pub suite: Arc<dyn Suite>,
     pub rules: Rules,
     /// The group's current configuration, which provides the limits of the next block.
@@ -170,9 +170,9 @@ impl Admission {
         self.senders.find(transaction, recover)
     }
 
-    /// Checks that a FISCO transaction can be included before its block limit passes, given `before` transactions ahead
-    /// of it. A client that is refused now can sign again, whereas it would keep waiting for a transaction that is
-    /// dropped later.
+    /// Checks that a FISCO transaction can be included before its expiry height (block limit) passes, given `before`
+    /// transactions ahead of it. A client that is refused now can sign again, whereas it would keep waiting for a
+    /// transaction that is dropped later.
     pub fn check_room(&self, transaction: &Transaction, before: impl FnOnce() -> usize) -> Result<(), PoolError> {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());

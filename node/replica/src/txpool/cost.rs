@@ -13,7 +13,7 @@ pub(super) const BLOCK: u64 = 1_000_000;
 pub struct Cost {
     /// CPU time in microseconds, which determines when a client is throttled.
     pub(super) time: u64,
-    /// Millionths of a block's capacity, which determine the scheduling order.
+    /// The share of a block's capacity, in millionths. Clients that have used the least are scheduled first.
     pub(super) room: u64,
 }
 

@@ -46,8 +46,9 @@ impl PoolLimits {
 /// Returns how many more transactions or accounts a peer's client may add, given the pool's `limit` and the current
 /// counts of that client and of its whole node.
 ///
-/// A client's share is an eighth of the limit, and a node has two shares. Two further shares are reserved in equal
-/// parts for the node's clients, so that a flood blocks neither its other clients nor its liveness attestations.
+/// A client's share is an eighth of the limit, but at least `SHARE_MIN`, and a node has two shares. Even when those are
+/// used up, each client may hold a small guaranteed amount, so that one client's flood blocks neither the node's other
+/// clients nor its liveness attestations.
 pub(super) fn left_for_gossip(limit: usize, (of_client, of_node): (usize, usize)) -> usize {
     let share = (limit / 8).max(SHARE_MIN);
     let left = share.saturating_sub(of_client).min((2 * share).saturating_sub(of_node));

@@ -10,7 +10,8 @@ use althing_types::{NodeId, RecoveredTransaction};
 use super::scheduler::{BURST, Origin, SLOW};
 
 /// The execution time, in microseconds, that all clients of one node may still use in a block after its shared time
-/// budget is exhausted. The limit is per node because a peer can invent a new client for each transaction.
+/// budget is exhausted. The limit is per node because a peer can attribute each transaction that it gossips to a
+/// different client.
 const EXCESS_MAX: u64 = BURST / 4;
 
 /// The candidate transactions for one block in scheduling order, with the execution time that each client may use in
@@ -21,7 +22,7 @@ pub struct Offer {
     /// The execution time that each client has left in this block, in microseconds.
     left: BTreeMap<Origin, u64>,
     /// The execution time that each client has used in this block, in microseconds. A client whose last transaction was
-    /// slow starts at [`SLOW`].
+    /// slow starts at [`SLOW`], so that it gets no time once the block's shared budget is exhausted.
     taken: BTreeMap<Origin, u64>,
     /// The execution time that all clients together have left in this block, in microseconds. Once it is exhausted,
     /// only clients that have used less than [`SLOW`] continue.

@@ -40,22 +40,23 @@ pub struct PoolSize {
 pub struct Pool {
     limits: PoolLimits,
     senders: HashMap<Address, SenderQueue>,
-    /// The sender and the nonce or randomid of each transaction, keyed by hash. The map is ordered to allow lookups by
-    /// hash prefix.
+    /// The sender and the nonce or FISCO randomid of each transaction, keyed by hash. The map is ordered to allow
+    /// lookups by hash prefix.
     by_hash: BTreeMap<B256, (Address, Slot)>,
     /// The executable transactions, in a fair order among their clients.
     scheduler: Scheduler,
-    /// Transactions that wait for an earlier nonce. They have a limited share and are evicted first.
+    /// Transactions that wait for an earlier nonce. They may fill only part of the pool and are evicted first.
     queued: ClientQuotas<(Address, u64)>,
     /// The accounts with pending transactions, grouped by the client that delivered each account's first transaction.
     accounts: ClientQuotas<Address>,
     /// Counts the executable transactions that each client delivered. Transactions behind a nonce gap are not counted,
     /// because they would use up the gossip quota that the missing transaction needs.
     carried: ClientQuotas<()>,
-    /// The block limit, sender and randomid of each FISCO transaction, ordered so that expired transactions are found
-    /// quickly.
+    /// The expiry height (block limit), sender and randomid (random nonce) of each FISCO transaction, ordered so that
+    /// expired transactions are found quickly.
     block_limits: BTreeSet<(u64, Address, U256)>,
-    /// The number of times that a transaction timed out alone in a block. Kept after it is dropped, because peers gossip it again.
+    /// For each transaction hash, how often executing it used up a whole block's time budget. The count is kept after
+    /// the transaction is dropped, because peers gossip it again.
     too_long: LruCache<B256, u8>,
     /// Recently dropped transactions, for clients that request their receipts.
     dropped: LruCache<B256, Dropped>,
@@ -160,7 +161,7 @@ impl Pool {
     /// # Errors
     ///
     /// Fails if the transaction is already known or banned, its nonce is out of range, it cannot replace a pending
-    /// transaction with the same nonce or randomid, or the pool is full.
+    /// transaction with the same nonce or FISCO randomid, or the pool is full.
     pub fn insert(
         &mut self,
         recovered: RecoveredTransaction,
@@ -199,8 +200,9 @@ impl Pool {
         Ok(())
     }
 
-    /// Evicts transactions to fit a new one. Queued transactions go first, also when a new queued one would exceed their share. Then the
-    /// client with the most bytes loses its last transaction.
+    /// Evicts transactions to make room for a new one, or fails if the pool is full and none may be evicted. Those that
+    /// wait for an earlier nonce go first, and also have a limit of their own. Next is the last transaction of the
+    /// client that `Scheduler::last_of_longest` selects. At the limit on senders, a whole account is evicted.
     fn make_room(
         &mut self,
         origin: Origin,
@@ -399,8 +401,8 @@ impl Pool {
             .map(|waiting| &waiting.recovered)
     }
 
-    /// Updates the pool after the block at `height` is committed. Removes the transactions whose nonce or randomid the
-    /// block used (`taken`), and those whose nonce or block limit has passed.
+    /// Updates the pool after the block at `height` is committed. Removes the transactions whose nonce or FISCO
+    /// randomid the block used (`taken`), and those whose nonce or block limit has passed.
     pub fn included(&mut self, height: u64, taken: impl Iterator<Item = (Address, Slot)>) {
         for (sender, slot) in taken {
             match slot {
@@ -456,7 +458,7 @@ impl Pool {
         }
     }
 
-    /// Drops the transaction with this randomid. No other transaction depends on it.
+    /// Drops the transaction with this randomid (FISCO's random nonce). No other transaction depends on it.
     fn remove_by_random_id(&mut self, sender: Address, id: U256) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
@@ -513,8 +515,8 @@ impl Pool {
         self.remove_at(sender, slot);
     }
 
-    /// Records that a transaction timed out alone in a block, and returns whether it was dropped. The first timeouts are tolerated, because
-    /// the machine may have been overloaded.
+    /// Records that a transaction used up a whole block's time budget without finishing, and returns whether it was
+    /// dropped. The first timeouts are tolerated, because the machine may have been overloaded.
     pub fn was_too_long(&mut self, hash: B256) -> bool {
         let tries = self.too_long.get_or_insert_mut(hash, u8::default);
         *tries = tries.saturating_add(1).min(TRIES);

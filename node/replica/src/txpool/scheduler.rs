@@ -29,8 +29,9 @@ pub(super) const BURST: u64 = 100_000;
 /// The execution time from which a transaction counts as slow, in microseconds. It is also the time that a client
 /// without slow transactions may use in every block. A token transfer takes about 10 microseconds.
 pub(super) const SLOW: u64 = 10_000;
-/// The longest time for which a client is throttled, in milliseconds. It is half of the default consensus round,
-/// because each node measures on its own and the others' round timers keep running while a leader waits.
+/// The longest time for which a client is throttled, in milliseconds. It is half of the default consensus timeout:
+/// other sealers do not know that the leader is holding transactions back, and a longer wait could make them start a
+/// view change.
 const THROTTLE_MS_MAX: u64 = 1_500;
 /// How long a client counts as active after one of its transactions was executed, in milliseconds.
 const ACTIVE_MS: u64 = 2_000;
@@ -105,7 +106,8 @@ impl Origin {
 #[derive(Debug, Default)]
 pub(super) struct Scheduler {
     queues: BTreeMap<Origin, ClientQueue>,
-    /// The block capacity used by all clients of a node, so that a peer gains nothing by inventing clients.
+    /// The block capacity used by all clients of each node (`None` is this node). Scheduling is fair among nodes first,
+    /// so a peer gains nothing by attributing its transactions to many clients.
     taken_by_nodes: BTreeMap<Option<NodeId>, u64>,
     len: usize,
     idle: usize,
@@ -129,7 +131,7 @@ struct ClientQueue {
     estimate: u64,
     /// The monotonic time at which the client was last charged for an executed transaction, or `None` if it never was.
     taken_ms: Option<u64>,
-    /// Time used beyond the client's share, in microseconds.
+    /// The execution time that the client has used beyond its fair share, in microseconds.
     excess: u64,
     was_slow: bool,
 }
@@ -252,8 +254,8 @@ impl Scheduler {
     /// Returns how many of a block's `limit` transactions may come from one node: half if another node also has active
     /// clients, and otherwise all.
     ///
-    /// The other nodes' clients wait for the block in progress and then for their own. Without this limit, a node could
-    /// keep every block full although none of its clients uses much time.
+    /// Full blocks take longer, which delays the other nodes' clients. The time limit per client does not prevent this,
+    /// because a node can spread its load over many clients.
     pub(super) fn limit_of_node(&self, limit: usize) -> usize {
         let mut nodes = self.present().map(|(origin, _)| origin.peer);
         let first = nodes.next();
@@ -264,8 +266,8 @@ impl Scheduler {
         }
     }
 
-    /// Returns the execution time that each client may use in the next block, in microseconds. A sole client gets no
-    /// extra time, because a new client would have to wait for that block.
+    /// Returns the execution time that each client may use in the next block, in microseconds. The limit applies even
+    /// if there is only one client, because a long block would delay any client that arrives meanwhile.
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
         // An unthrottled client can start at least one transaction.
         let allowance = |queue: &ClientQueue| BURST.saturating_sub(queue.excess_at(self.now_ms)).max(1);
@@ -274,8 +276,9 @@ impl Scheduler {
             .collect()
     }
 
-    /// Returns the clients whose last transaction was slow and recent. The classification expires, because other
-    /// clients could otherwise keep them out of every block.
+    /// Returns the clients whose last transaction was slow to execute and ran within the last `THROTTLE_MS_MAX`. Such
+    /// clients get no time once a block's shared budget is exhausted, so without the expiry others could keep them out
+    /// of every block.
     pub(super) fn slow_clients(&self) -> BTreeSet<Origin> {
         let is_recent = |at: u64| self.now_ms.saturating_sub(at) < THROTTLE_MS_MAX;
         let slow = self
@@ -336,7 +339,7 @@ impl Scheduler {
     }
 }
 
-/// A cursor into one client's queue.
+/// A cursor into one client's queue of transactions, used while interleaving the clients' transactions for a block.
 struct Turn<'a> {
     entries: std::collections::btree_map::Values<'a, u64, QueueEntry>,
     estimate: u64,

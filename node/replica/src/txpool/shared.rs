@@ -71,9 +71,9 @@ impl TxPool {
 
     /// Checks validated transactions against the chain state and inserts them. Returns the hash or the error of each.
     ///
-    /// Nonces and randomids are read under the pool's lock, so that each block is either reflected in them or still to
-    /// be reported by [`Self::included`]. The pool would never correct a stale nonce that was inserted after that
-    /// report.
+    /// Nonces and randomids (FISCO's random nonces) are read under the pool's lock, so that each block is either
+    /// reflected in them or still to be reported by [`Self::included`]. The pool would never correct a stale nonce that
+    /// was inserted after that report.
     pub(crate) fn insert(
         &self,
         admitted: Vec<Result<RecoveredTransaction, PoolError>>,

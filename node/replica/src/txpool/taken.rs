@@ -4,11 +4,11 @@ use althing_types::{Address, Block, ChangeSet, U256};
 
 use super::account::Slot;
 
-/// The effects of a committed block on pending transactions: the nonces and randomids that it used, and the accounts
-/// that it changed.
+/// The effects of a committed block on pending transactions: the nonces and randomids (FISCO's random nonces) that it
+/// used, and the accounts that it changed.
 #[derive(Debug)]
 pub struct Taken {
-    /// The sender and the nonce or randomid of each transaction in the block, in order.
+    /// The sender and the nonce or FISCO randomid of each transaction in the block, in order.
     pub(super) slots: Vec<(Address, Slot)>,
     /// The address, new nonce and new balance of each account that the block changed.
     ///
@@ -18,7 +18,8 @@ pub struct Taken {
     pub(super) accounts: Vec<(Address, u64, U256)>,
 }
 
-/// Collects the nonces and randomids that a block used and the accounts that it changed, for updating the pool.
+/// Collects the nonces and randomids (FISCO's random nonces) that a block used and the accounts that it changed, for
+/// updating the pool.
 pub fn taken_by(block: &Block, senders: &[Address], changes: &ChangeSet) -> Taken {
     let slots = block.transactions.iter().map(|transaction| Slot::of(transaction));
     let accounts = changes.accounts.iter().map(|(address, account)| match account {

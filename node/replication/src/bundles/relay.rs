@@ -8,24 +8,25 @@ use althing_types::{B256, Bytes, NodeId};
 
 use super::wire::{AGENCIES_MAX, BUNDLE_BYTES_MAX, Bundle, Listed, Message};
 
-/// The interval at which [`Relay::tick`] must be called. Each tick sends at most one bundle to all the peers of one
-/// agency combined.
+/// The interval at which [`Relay::tick`] must be called. Each tick sends at most one bundle (an agency's signed
+/// certificates and addresses) to all the peers of one agency combined.
 pub const TICK_MS: u64 = 200;
-/// The interval at which the list of stored bundles is resent to each peer, which makes up for any lost message.
+/// The interval at which the list of stored bundles (agencies' signed certificates and addresses) is resent to each
+/// peer, which makes up for any lost message.
 pub(super) const REPEAT_MS: u64 = 10_000;
-/// The maximum number of bundles from the peers of one agency that are verified per tick. The rest are dropped, and
-/// their senders repeat them later.
+/// The maximum number of bundles (agencies' signed certificates and addresses) from the peers of one agency that are
+/// verified per tick. The rest are dropped, and their senders repeat them later.
 pub(super) const CHECKS_MAX: usize = 4;
-/// The maximum rate at which one agency's bundles are sent on each connection. Together with the limit of one bundle a
-/// second, it contains an agency that keeps signing new ones.
+/// The maximum rate at which one agency's bundles (signed certificates and addresses) are sent on each connection.
+/// Together with the limit of one bundle a second, it restrains an agency that keeps signing new ones.
 const BYTES_PER_MS: u64 = 4;
 const PAUSE_MIN_MS: u64 = 1_000;
 
 /// Identifies a peer's agency by the hash of the key that issued the peer's certificate. It is `None` for all peers
-/// whose certificates the chain key issued directly.
+/// whose certificates the consortium's root key issued directly.
 pub type PeerAgency = Option<[u8; 32]>;
 
-/// Verifies agency certificates against the chain certificates that the node trusts.
+/// Verifies agency certificates against the consortium root certificates that the node trusts.
 pub trait Certifier {
     /// The reason why a certificate is not accepted.
     type Error: std::fmt::Display;
@@ -36,7 +37,7 @@ pub trait Certifier {
     fn agency_key(&self, certificate: &str) -> Result<NodeId, Self::Error>;
 }
 
-/// The reason why a bundle, or a message about bundles, is rejected.
+/// The reason why a bundle (an agency's signed certificates and addresses), or a message about bundles, is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("the message is neither a bundle nor a list of bundles: {0}")]
@@ -57,44 +58,50 @@ pub enum Refusal {
 struct Held {
     listed: Listed,
     bundle: Bundle,
-    /// The value of the relay's change counter when this bundle was stored, which orders bundles by arrival.
+    /// The value of the relay's change counter when this bundle (an agency's signed certificates and addresses) was
+    /// stored, which orders bundles by arrival.
     arrival: u64,
 }
 
 #[derive(Debug, Default)]
 struct Peer {
     agency: PeerAgency,
-    /// The sequence number and digest of the peer's bundle for each agency key, from its last list and what it was sent
-    /// since. It is `None` until the first list arrives, and no bundle is sent before then.
+    /// The sequence number and digest of the peer's bundle (signed certificates and addresses) for each agency key,
+    /// from its last list and what it was sent since. It is `None` until the first list arrives, and no bundle is sent
+    /// before then.
     has: Option<BTreeMap<B512, (u64, B256)>>,
-    /// The relay's change counter and the time in milliseconds when this peer was last sent our list of bundles.
+    /// The relay's change counter and the time in milliseconds when this peer was last sent our list of bundles
+    /// (agencies' signed certificates and addresses).
     told: Option<(u64, u64)>,
-    /// For each agency key, the earliest time at which this peer may be sent another bundle of that agency.
+    /// For each agency key, the earliest time at which this peer may be sent another bundle (signed certificates and
+    /// addresses) of that agency.
     next_ms: BTreeMap<B512, u64>,
     served_ms: u64,
 }
 
-/// The state machine that stores each agency's newest bundle (its signed public facts) and exchanges bundles with
-/// peers.
+/// The state machine that stores each agency's newest bundle (its signed certificates and node addresses) and exchanges
+/// bundles with peers.
 #[derive(Debug, Default)]
 pub struct Relay {
     held: BTreeMap<B512, Held>,
     changes: u64,
     peers: BTreeMap<NodeId, Peer>,
-    /// The number of bundles verified in the current tick, by the agency of the peers that sent them.
+    /// The number of bundles (agencies' signed certificates and addresses) verified in the current tick, by the agency
+    /// of the peers that sent them.
     checks: BTreeMap<PeerAgency, usize>,
 }
 
 impl Relay {
-    /// Returns the stored bundles with their digests in order of arrival, so that an agency that keeps signing new ones
-    /// comes last.
+    /// Returns the stored bundles (agencies' signed certificates and addresses) with their digests in order of arrival,
+    /// so that an agency that keeps signing new ones comes last.
     pub fn held(&self) -> Vec<(B256, &Bundle)> {
         let mut all: Vec<_> = self.held.values().collect();
         all.sort_by_key(|held| held.arrival);
         all.iter().map(|held| (held.listed.digest, &held.bundle)).collect()
     }
 
-    /// Verifies a bundle and stores it if it is the newest of its agency.
+    /// Verifies a bundle (an agency's signed certificates and addresses) and stores it if it is the newest of its
+    /// agency.
     ///
     /// # Errors
     ///
@@ -139,8 +146,8 @@ impl Relay {
         Ok(())
     }
 
-    /// Registers a peer that has connected or reconnected, so that it is sent our list of bundles. Its own list is
-    /// kept, because that may have arrived before this event.
+    /// Registers a peer that has connected or reconnected, so that it is sent our list of bundles (agencies' signed
+    /// certificates and addresses). Its own list is kept, because that may have arrived before this event.
     pub fn peer_up(&mut self, peer: NodeId, agency: PeerAgency) {
         let known = self.peers.entry(peer).or_default();
         known.agency = agency;
@@ -152,8 +159,8 @@ impl Relay {
         self.peers.retain(|peer, _| is_connected(peer));
     }
 
-    /// Handles a list of bundles or a bundle from an authenticated peer. Fails if the message is malformed or the
-    /// bundle is rejected.
+    /// Handles a list of bundles (agencies' signed certificates and addresses) or a bundle from an authenticated peer.
+    /// Fails if the message is malformed or the bundle is rejected.
     pub fn receive(
         &mut self,
         (peer, agency): (NodeId, PeerAgency),
@@ -180,8 +187,8 @@ impl Relay {
         }
     }
 
-    /// Returns the lists and bundles that are due to be sent, each with its recipient. The caller need not retry a
-    /// message that the network drops.
+    /// Returns the lists and bundles (agencies' signed certificates and addresses) that are due to be sent, each with
+    /// its recipient. The caller need not retry a message that the network drops.
     pub fn tick(&mut self, now_ms: u64) -> Vec<(NodeId, Bytes)> {
         self.checks.clear();
         let mut messages = vec![];
@@ -216,8 +223,8 @@ impl Peer {
         self.has.as_ref().is_some_and(|has| !has.is_empty())
     }
 
-    /// Selects the next bundle to send to this peer and records it as sent. Of the bundles that the peer lacks, it is
-    /// the one whose rate limit expired first.
+    /// Selects the next bundle (an agency's signed certificates and addresses) to send to this peer and records it as
+    /// sent. Of the bundles that the peer lacks, it is the one whose rate limit expired first.
     fn take_turn<'a>(&mut self, held: &'a BTreeMap<B512, Held>, now_ms: u64) -> Option<&'a Held> {
         let has = self.has.as_mut()?;
         let next_ms = |held: &Held| self.next_ms.get(&held.listed.key).copied().unwrap_or_default();

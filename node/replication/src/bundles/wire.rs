@@ -8,14 +8,16 @@ use super::Refusal;
 
 const LIST: u8 = 1;
 const BUNDLE: u8 = 2;
-/// The domain separator that distinguishes a bundle from everything else that an agency's key signs.
+/// The domain separator that distinguishes a bundle (an agency's signed certificates and addresses) from everything
+/// else that an agency's key signs.
 const DOMAIN: &[u8] = b"althing/bundle/v1";
-/// The maximum combined size of a bundle's certificate and body.
+/// The maximum combined size of an agency bundle's certificate and body.
 pub const BUNDLE_BYTES_MAX: usize = 128 << 10;
-/// The maximum number of agencies whose bundles a node stores, and of entries in a list of bundles.
+/// The maximum number of agencies whose bundles (signed certificates and addresses) a node stores, and of entries in a
+/// list of bundles.
 pub const AGENCIES_MAX: usize = 128;
 
-/// A document with an agency's public facts, such as its certificates and node addresses, signed by its operator.
+/// A document with an agency's public data, such as its certificates and node addresses, signed by its operator.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Bundle {
     /// The agency certificate in PEM.
@@ -42,8 +44,8 @@ impl Bundle {
         .concat()
     }
 
-    /// Returns the bundle's identifier: the Keccak-256 hash of the signed bytes, in both editions. It leaves out the
-    /// signature, because anybody can derive a second valid form of that.
+    /// Returns the agency bundle's identifier: the Keccak-256 hash of the signed bytes, in both cryptographic editions
+    /// (standard and SM). It leaves out the signature, because anybody can derive a second valid form of that.
     pub fn digest(&self) -> B256 {
         keccak256(self.signed())
     }
@@ -54,7 +56,8 @@ impl Bundle {
     }
 }
 
-/// An entry in the list by which a node announces the bundles that it holds.
+/// An entry in the list by which a node announces the bundles (agencies' signed certificates and addresses) that it
+/// holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Listed {
     /// The agency's public key.
@@ -64,17 +67,17 @@ pub struct Listed {
 }
 
 impl Listed {
-    /// Returns the key by which the newer of two bundles is chosen. The digest breaks a tie, so that all nodes keep the
-    /// same one of two bundles with equal sequence numbers.
+    /// Returns the key by which the newer of two bundles (agencies' signed certificates and addresses) is chosen. The
+    /// digest breaks a tie, so that all nodes keep the same one of two bundles with equal sequence numbers.
     pub(super) const fn version(&self) -> (u64, B256) {
         (self.sequence, self.digest)
     }
 }
 
-/// A message by which nodes exchange agencies' bundles.
+/// A message by which nodes exchange agencies' bundles (signed certificates and addresses).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// Announces all bundles that the sender holds.
+    /// Announces all bundles (agencies' signed certificates and addresses) that the sender holds.
     List(Vec<Listed>),
     Bundle(Bundle),
 }

@@ -13,8 +13,8 @@ use crate::CONGESTED_BYTES;
 /// The minimum number of bytes that the compact form of a message must save. A smaller saving, of a packet or so, is
 /// not worth the risk of an extra round trip.
 pub const SAVING_MIN: usize = 2_048;
-/// The number of recent compact messages whose transactions the sender keeps. A member that is up to this many blocks
-/// behind can still request them.
+/// The number of recent compact-block messages whose transactions the sender keeps. A member that is up to this many
+/// blocks behind can still request them.
 const KEPT: usize = 3;
 /// The maximum number of requests answered for each compact message sent to a peer: one for the transactions that it
 /// lacks, and one for the rest after a collision of short ids.
@@ -46,8 +46,8 @@ impl Enclosed<'_> {
     }
 }
 
-/// The transactions of the last few compact messages that this node sent, oldest first. They are kept for receivers
-/// that request missing ones.
+/// The transactions of the last few compact-block messages that this node sent, oldest first. They are kept for
+/// receivers that request missing ones.
 #[derive(Debug, Default)]
 pub struct Offers(VecDeque<Offer>);
 
@@ -99,12 +99,12 @@ impl Offers {
         Some(Message::Compact(compact).encode())
     }
 
-    /// Returns the encoded answer to a peer's request for transactions of a compact message. `queued_bytes` is the size
-    /// of the send queue to that peer.
+    /// Returns the encoded answer to a peer's request for transactions of a compact-block message. `queued_bytes` is
+    /// the size of the send queue to that peer.
     ///
     /// Returns `None` for a large answer behind a long queue, which probably holds the same transactions: a second copy
-    /// would delay both. This applies only in the first round, so that a queue that never drains costs one round, and
-    /// not the block.
+    /// would delay both. This applies only in a height's first consensus round, so that a queue that never drains costs
+    /// one round, and not the block.
     ///
     /// # Errors
     ///

@@ -20,18 +20,20 @@ use super::wire::{Answer, Compact, Message, Request, ShortId, WHAT, digest};
 /// The minimum wait for gossip to deliver missing transactions. Verifying the signatures of one gossip frame takes
 /// about as long.
 const WAIT_MIN_MS: u64 = 20;
-/// The assumed speed of a link, 1 Mbit/s, until an answer has shown that it is faster.
+/// The assumed speed of a link, 1 Mbit/s, until a peer's answer to a request for transactions has shown that it is
+/// faster.
 const SLOW_BYTES_PER_MS: u64 = 128;
 /// The wait for gossip, as a multiple of the time that requesting the missing transactions would take. Gossip is slower
 /// because it shares its sender's link with the copies for other members.
 const ANSWER_TIMES: u64 = 4;
-/// The wait for gossip takes at most `1 / ROUND_PARTS` of the round's remaining time. The rest is left for the request
-/// and its answer.
+/// The divisor that limits the wait for gossip to deliver a proposed block's missing transactions: at most `1 /
+/// ROUND_PARTS` of the consensus round's remaining time. The rest is left for requesting them from the sender.
 const ROUND_PARTS: u64 = 3;
-/// The maximum number of incomplete compact messages that are kept for each sealer, and for all other members together.
+/// The maximum number of incomplete compact-block messages that are kept for each sealer, and for all other members
+/// together.
 const WAITING_MAX: usize = 3;
 
-/// The sender of a compact message, with the attributes that select which rate limit applies to it.
+/// The sender of a compact-block message, with the attributes that select which rate limit applies to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Source {
     pub peer: NodeId,
@@ -39,7 +41,7 @@ pub struct Source {
     pub is_sealer: bool,
 }
 
-/// The next action or the outcome in rebuilding a compact message.
+/// The next action or the outcome in rebuilding a compact-block message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Step {
     /// The host must send `request` to the message's sender, to fetch `misses` missing transactions.
@@ -50,12 +52,12 @@ pub enum Step {
     Failed(DecodeError),
 }
 
-/// The received compact messages that still lack transactions, oldest first.
+/// The received compact-block messages that still lack transactions, oldest first.
 #[derive(Debug, Default)]
 pub struct Rebuilds {
     waiting: Vec<Rebuild>,
-    /// The size in bytes and the duration in milliseconds of each sealer's last answer, used to estimate link speed. It
-    /// is kept per peer, so that no peer can make another's link look slow.
+    /// The size in bytes and the duration in milliseconds of each sealer's last answer to a request for transactions,
+    /// used to estimate link speed. It is kept per peer, so that no peer can make another's link look slow.
     last_answers: BTreeMap<NodeId, (u64, u64)>,
 }
 
@@ -97,8 +99,8 @@ struct Part {
 }
 
 impl Rebuilds {
-    /// Starts to rebuild a received compact message. `decoded` has the transactions of its block if this node has seen
-    /// that block before, and `find` looks one up in the pool. `round_ms` is the time that is left of the current
+    /// Starts to rebuild a received compact-block message. `decoded` has the transactions of its block if this node has
+    /// seen that block before, and `find` looks one up in the pool. `round_ms` is the time that is left of the current
     /// round.
     pub fn begin(
         &mut self,
@@ -211,12 +213,12 @@ impl Rebuilds {
         self.waiting.retain(|it| it.compact.is_of_use_at(height));
     }
 
-    /// Returns whether no compact message is waiting for transactions.
+    /// Returns whether no compact-block message is waiting for transactions.
     pub const fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
-    /// Returns whether a compact message with this block is waiting for transactions.
+    /// Returns whether a compact-block message with this block is waiting for transactions.
     pub fn awaits(&self, block: &B256) -> bool {
         self.waiting.iter().any(|it| it.compact.block == *block)
     }

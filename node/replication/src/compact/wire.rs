@@ -12,7 +12,7 @@ const ANSWER: u8 = 0x13;
 pub(super) const WHAT: &str = "a compact message";
 pub(super) const ID_BYTES: usize = 8;
 
-/// The first eight bytes of a transaction's hash, which stand for the transaction in a compact message.
+/// The first eight bytes of a transaction's hash, which stand for the transaction in a compact-block message.
 pub type ShortId = [u8; ID_BYTES];
 
 /// A consensus message in which the trailing transactions of the block are replaced with short ids.
@@ -31,7 +31,7 @@ pub struct Compact {
     pub(super) after: Bytes,
 }
 
-/// A request for those transactions of a compact message that the receiver lacks.
+/// A request for those transactions of a compact-block message that the receiver lacks.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Request {
     pub(super) digest: B256,
@@ -40,7 +40,7 @@ pub struct Request {
     pub(super) wanted: Bytes,
 }
 
-/// The transactions that the receiver of a compact message requested, with a copy of its request.
+/// The transactions that the receiver of a compact-block message requested, with a copy of its request.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Answer {
     pub(super) request: Request,

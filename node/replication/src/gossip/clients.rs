@@ -7,17 +7,20 @@
 
 use althing_types::NodeId;
 
-/// The number of distinct clients per peer. Bounded, because the peer chooses their numbers.
+/// The number of submitting clients that are told apart in one peer's transaction gossip, for fair sharing of the pool.
+/// It is bounded because the peer chooses the numbers that identify them.
 pub const CLIENTS_OF_PEER: u64 = 256;
-/// The lowest client number under which a node gossips transactions that it forwards for observers. Its own clients
-/// have lower numbers.
+/// The lowest client number (the label that tells submitters apart in gossip) under which a node gossips transactions
+/// that it forwards for observers. Its own clients have lower numbers.
 pub const FORWARDED_FROM: u64 = 192;
-/// How many client numbers a node uses when it forwards one observer's transactions. The limit is needed because an
-/// observer can invent clients, which compete with the forwarding node's own.
+/// How many client numbers (the labels that tell submitters apart in gossip) a node uses when it forwards one
+/// observer's transactions. The limit is needed because an observer can invent clients, which compete with the
+/// forwarding node's own.
 const OF_OBSERVER: u64 = 16;
 
-/// Maps a client number of the observer `peer` to the number under which this node forwards its transactions. The frame
-/// does not name the observer, because a member could then use up any other's share of the pool.
+/// Maps a client number (the label that tells submitters apart in gossip) of the observer `peer` to the number under
+/// which this node forwards its transactions. The frame does not name the observer, because a member could then use up
+/// any other's share of the pool.
 pub(super) fn forwarded(peer: &NodeId, client: u64) -> u64 {
     let within = match client % CLIENTS_OF_PEER {
         // The observer's own transactions keep a separate number: liveness attestations must not wait behind a client.

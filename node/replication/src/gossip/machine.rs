@@ -23,7 +23,8 @@ const ANSWER_BYTES: usize = 1 << 20;
 /// The minimum interval between two announcements, or two requests, that are processed from one peer. A slow link
 /// delivers them in bursts, and each would fetch the same transactions again.
 const HASHES_PAUSE_MS: u64 = 1_000;
-/// The minimum interval between two announcements of the whole pool to one member, which can trigger one by announcing the group again.
+/// The minimum interval between two announcements of the whole pool to one member, which can trigger one at will by
+/// declaring again that it runs this group.
 const POOL_PAUSE_MS: u64 = 5_000;
 
 /// An event that the host passes to the transaction gossip state machine.
@@ -36,7 +37,8 @@ pub enum GossipEvent {
     /// These transactions of this node's clients have entered the pool.
     Submitted(Vec<Carried>),
     /// The answer to [`GossipOutput::Admit`]: the peer's transactions that were new and have entered the pool. Only
-    /// these are forwarded, so no transaction can loop, and a client that exceeds its share loads no further link.
+    /// these are forwarded, so no transaction can loop, and a client that exceeds its share of the pool loads no
+    /// further link.
     Admitted {
         peer: NodeId,
         wanted: Wanted,
@@ -63,7 +65,7 @@ pub struct Gossip {
     /// recipient.
     announced: (u64, usize),
     hashes: Throttle<(NodeId, Purpose)>,
-    /// Peers that have connected and wait for the announcement of the pool.
+    /// Peers that have connected and wait for this node to announce the hashes of its pending transactions.
     newcomers: ThrottledQueue<NodeId>,
     out: Vec<GossipOutput>,
 }
@@ -165,7 +167,7 @@ impl Gossip {
     }
 
     /// Forwards an observer's transactions to the sealers in `wanted`. If this node is an observer too, it asks its own
-    /// uplink to forward them to the sealers that it cannot reach.
+    /// uplink (the member that relays an observer's transactions) to forward them to the sealers that it cannot reach.
     fn pass_on(&mut self, host: &dyn GossipHost, peer: &NodeId, wanted: Wanted, mut transactions: Vec<Carried>) {
         if wanted == Wanted::NONE {
             return;
@@ -190,8 +192,8 @@ impl Gossip {
         })
     }
 
-    /// Sends the transactions once to each of `peers` and to the uplink. Only the uplink's copy names sealers to
-    /// forward them to.
+    /// Sends the transactions once to each of `peers` and to the uplink (the member that relays an observer's
+    /// transactions). Only the uplink's copy names sealers to forward them to.
     fn spread(&mut self, peers: &[NodeId], uplink: Option<(NodeId, Wanted)>, transactions: &[Carried]) {
         if let Some((uplink, rest)) = uplink {
             self.send_frames(&[To::One(uplink)], rest, transactions);

@@ -55,8 +55,9 @@ pub fn decode_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
     }
 }
 
-/// The sealers to which a frame is to be passed on: one bit for each position in the sealer set. While the set changes, sender and
-/// receiver may mean different sealers; announcements repair that.
+/// The sealers to which a frame of gossiped transactions is to be passed on: one bit for each position in the sealer
+/// set. While the set changes, sender and receiver may mean different sealers; a sealer that is missed learns of the
+/// transactions from the periodic announcements of pending hashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wanted(U256);
 

@@ -25,15 +25,19 @@ use self::wire::digest;
 pub use self::wire::{Message, SignedVoteSequence};
 use crate::{Abstention, LostVotes};
 
-/// The interval at which the request for this node's last vote sequence is repeated to sealers that have not answered.
+/// The interval at which the request for this node's last vote sequence (running vote count) is repeated to sealers
+/// that have not answered.
 const ASK_MS: u64 = 500;
-/// The wait for the other sealers after a quorum has answered. A quorum alone may consist of liars and of sealers that missed the vote.
+/// How long a restarted node, asking its peers whether its database has lost votes, waits for the remaining sealers
+/// after a quorum has answered. A quorum alone may consist of liars and of sealers that missed its last vote.
 const GRACE_MS: u64 = 2_000;
-/// The number of held-back consensus outputs above which all messages, and the records of decided heights, are dropped.
-/// The bound is needed because a node may follow a group for a long time without reaching a quorum of its sealers.
+/// The limit on the consensus outputs that are held back while a restarted node asks its peers whether its database has
+/// lost votes. Above it, all messages, and the records of decided heights, are dropped. The bound is needed because a
+/// node may follow a group for a long time without reaching a quorum of its sealers.
 const HELD_MAX: usize = 64;
 
-/// The node key, algorithms and genesis hash with which this node signs and verifies its vote sequence in one group.
+/// The node key, algorithms and genesis hash with which this node signs and verifies its vote sequence (running vote
+/// count) in one group.
 #[derive(Clone, Debug)]
 pub struct Signer {
     pub key: Arc<dyn NodeKey>,
@@ -41,7 +45,7 @@ pub struct Signer {
     pub genesis: B256,
 }
 
-/// What the host must do after the rollback check has handled a peer's message.
+/// What the host must do after the vote log rollback check has handled a peer's message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Reaction {
     /// Carry out these outputs directly, as if [`RollbackCheck::pass`] had returned them.
@@ -49,7 +53,7 @@ pub enum Reaction {
     /// The peer has proved that votes are missing from the vote log. The host must call [`Abstention::lost`] and
     /// restart the consensus, as after [`Abstention::cited`].
     Lost(LostVotes),
-    /// The peer has returned a vote sequence that this node never signed.
+    /// The peer has returned a vote sequence (running vote count) that this node never signed.
     Forged,
 }
 
@@ -58,41 +62,43 @@ struct Comparison {
     /// The vote log writes, and the messages that depend on them, that are held back until the rollback check ends.
     held: Vec<Output>,
     ask_ms: u64,
-    /// The time at which the check stops waiting for the remaining sealers. It is set once a quorum has answered.
+    /// The time at which the check for lost votes stops waiting for the remaining sealers. It is set once a quorum has
+    /// answered.
     end_ms: Option<u64>,
 }
 
-/// The state machine of the rollback check. It announces this node's vote sequence, remembers those of other sealers,
-/// and holds back votes after a start until peers have had the chance to show that some were lost.
+/// The state machine of the vote log rollback check. It announces this node's vote sequence (running vote count),
+/// remembers those of other sealers, and holds back votes after a start until peers have had the chance to show that
+/// some were lost.
 #[derive(Debug)]
 pub struct RollbackCheck {
     signer: Signer,
     own: NodeId,
     has_store: bool,
-    /// The digest of the recovery under which this node votes; zero if the group was never recovered.
+    /// The digest of the quorum-recovery document under which this node votes; zero if the group never had one.
     recovery: B256,
-    /// The digests of the recoveries before the current one, with zero for the time before the first. Votes cast under
-    /// them are no longer binding.
+    /// The digests of the quorum-recovery documents before the current one, with zero for the time before the first.
+    /// Votes cast under them are no longer binding.
     superseded: Vec<B256>,
-    /// The newest vote sequence in the vote log.
+    /// The newest vote sequence (running vote count) in the vote log.
     sequence: VoteSequence,
-    /// The id of the write that stores the newest vote sequence; `None` if it was written before the consensus last
-    /// started.
+    /// The id of the write that stores the newest vote sequence (running vote count); `None` if it was written before
+    /// the consensus last started.
     sequence_id: Option<PersistId>,
     is_announced: bool,
     abstains_through: u64,
     comparison: Option<Comparison>,
-    /// The peers that have answered the rollback check since the process started. It is `None` if no answers are
-    /// needed, because the node abstains or has no external database.
+    /// The peers that have answered the vote log rollback check since the process started. It is `None` if no answers
+    /// are needed, because the node has already suspended voting or has no external database.
     answered: Option<BTreeSet<NodeId>>,
-    /// The last vote sequence received from each other sealer. The signatures are not verified, because a false one is
-    /// only ever returned to its sender.
+    /// The last vote sequence (running vote count) received from each other sealer. The signatures are not verified,
+    /// because a false one is only ever returned to its sender.
     seen: BTreeMap<NodeId, SignedVoteSequence>,
 }
 
 impl RollbackCheck {
     /// Creates the rollback check for a node that starts with this vote log. Without an external database
-    /// (`has_store`), the node only remembers the vote sequences of others.
+    /// (`has_store`), the node only remembers the vote sequences (running vote counts) of others.
     pub fn new(signer: Signer, log: &[Record], has_store: bool) -> Self {
         let compares = has_store && !Abstention::is_open(log);
         Self {
@@ -115,19 +121,22 @@ impl RollbackCheck {
         }
     }
 
-    /// Returns whether votes are still held back while the node waits for its peers' answers.
+    /// Returns whether votes are still held back while the node waits for its peers to say whether its database has
+    /// lost votes.
     pub const fn is_comparing(&self) -> bool {
         self.comparison.is_some()
     }
 
-    /// Sets the digests of all recoveries that are in this node's ledger or that it has adopted, oldest first.
+    /// Sets the digests of all quorum-recovery documents that are in this node's ledger or that it has adopted, oldest
+    /// first.
     pub fn set_recoveries(&mut self, digests: impl IntoIterator<Item = B256>) {
         self.superseded = std::iter::once(B256::ZERO).chain(digests).collect();
         self.recovery = self.superseded.pop().unwrap_or_default();
     }
 
     /// Drops the held-back outputs before the consensus starts or restarts. The argument is
-    /// [`althing_consensus::Start::abstain_through`]; an open-ended abstention makes the check unnecessary and ends it.
+    /// [`althing_consensus::Start::abstain_through`]; if it suspends voting indefinitely, the check for lost votes is
+    /// unnecessary and ends.
     pub fn restart(&mut self, abstain_through: Option<u64>) {
         self.abstains_through = abstain_through.unwrap_or(self.abstains_through);
         self.sequence_id = None;
@@ -140,8 +149,8 @@ impl RollbackCheck {
     }
 
     /// Filters the outputs of a step of `core`, and returns those that the host must carry out now. Votes are held back
-    /// while the check runs. Afterwards, a node with an external database logs and announces its vote sequence before
-    /// each vote.
+    /// while the start-up check for lost votes runs. Afterwards, a node with an external database logs and announces
+    /// its vote sequence (running vote count) before each vote.
     pub fn pass(&mut self, mut outputs: Vec<Output>, core: &dyn Consensus) -> Vec<Output> {
         if let Some(Comparison { held, .. }) = &mut self.comparison {
             // A record must wait too. After a restart its vote would be repeated at once, and before that it would count in a certificate.
@@ -208,11 +217,11 @@ impl RollbackCheck {
         }
     }
 
-    /// Returns the messages for a peer that has just connected: a request for the vote sequence that it holds for this
-    /// node, and then the current one.
+    /// Returns the messages for a peer that has just connected: a request for the vote sequence (running vote count)
+    /// that it holds for this node, and then the current one.
     ///
-    /// A peer that has not answered yet is asked even after the check has ended. The request comes first, because the
-    /// announcement replaces the value that the peer holds.
+    /// A peer that has not answered yet is asked even after the start-up check for lost votes has ended. The request
+    /// comes first, because the announcement replaces the value that the peer holds.
     pub fn connected(&self, peer: NodeId) -> Vec<Output> {
         let asks = self.answered.as_ref().is_some_and(|it| !it.contains(&peer));
         let tells = self.has_store && !self.is_comparing() && self.sequence != VoteSequence::default();
@@ -222,8 +231,8 @@ impl RollbackCheck {
             .collect()
     }
 
-    /// Handles a peer's message: stores its vote sequence, answers its request, or compares its answer with this node's
-    /// vote log.
+    /// Handles a peer's message: stores its vote sequence (running vote count), answers its request, or compares its
+    /// answer with this node's vote log.
     pub fn receive(&mut self, peer: NodeId, message: Message, core: &dyn Consensus, now_ms: u64) -> Reaction {
         match message {
             Message::VoteSequence(signed) => {
@@ -269,13 +278,13 @@ impl RollbackCheck {
         }
     }
 
-    /// Returns when the host must call [`Self::wake`], or `None` if no check is running.
+    /// Returns when the host must call [`Self::wake`], or `None` if no check for lost votes is running.
     pub fn wake_ms(&self) -> Option<u64> {
         self.comparison.as_ref().map(|it| it.ask_ms)
     }
 
-    /// Repeats the request to sealers that have not answered. Once all have answered or the grace period is over, ends
-    /// the check and returns the held-back outputs instead.
+    /// Repeats the request for this node's last announced vote count to sealers that have not answered. Once all have
+    /// answered or the grace period is over, ends the check and returns the held-back outputs instead.
     pub fn wake(&mut self, core: &dyn Consensus, now_ms: u64) -> Vec<Output> {
         let (Some(comparison), Some(answered)) = (&mut self.comparison, &self.answered) else {
             return Vec::new();

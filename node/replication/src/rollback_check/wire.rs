@@ -11,7 +11,8 @@ use super::Signer;
 const SEQUENCE: u8 = 0x14;
 const ASK: u8 = 0x15;
 const SEEN: u8 = 0x16;
-/// The domain separator that distinguishes a vote sequence from everything else that a node's key signs.
+/// The domain separator that distinguishes a vote sequence (running vote count) from everything else that a node's key
+/// signs.
 const DOMAIN: &[u8] = b"althing/mark/v1";
 
 /// A sealer's signed statement of how far its vote log has come. Peers keep it, and return it after the sealer
@@ -19,7 +20,7 @@ const DOMAIN: &[u8] = b"althing/mark/v1";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct SignedVoteSequence {
     pub sequence: VoteSequence,
-    /// The digest of the recovery under which the node votes; zero if the group was never recovered.
+    /// The digest of the quorum-recovery document under which the node votes; zero if the group never had one.
     pub recovery: B256,
     pub signature: B512,
 }
@@ -30,12 +31,13 @@ pub enum Message {
     /// Announces the position that the sender's vote log has reached.
     VoteSequence(SignedVoteSequence),
     Ask,
-    /// Answers `Ask` with the last vote sequence that the sender received from the asking node, if any.
+    /// Answers `Ask` with the last vote sequence (running vote count) that the sender received from the asking node, if
+    /// any.
     Seen(Option<SignedVoteSequence>),
 }
 
 impl Message {
-    /// Encodes the message as a kind byte, followed by the RLP of its vote sequence if it has one.
+    /// Encodes the message as a kind byte, followed by the RLP of its vote sequence (running vote count) if it has one.
     pub fn encode(&self) -> Bytes {
         let (kind, sequence) = match self {
             Self::VoteSequence(sequence) => (SEQUENCE, Some(sequence)),
@@ -46,8 +48,8 @@ impl Message {
         [&[kind], &body[..]].concat().into()
     }
 
-    /// Decodes a message of the rollback check. Returns `None` if the kind byte belongs to another protocol, and fails
-    /// if the body is malformed.
+    /// Decodes a message of the vote log rollback check. Returns `None` if the kind byte belongs to another protocol,
+    /// and fails if the body is malformed.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, DecodeError> {
         const WHAT: &str = "a message about a vote sequence";
         let sequence = |body: &[u8]| alloy_rlp::decode_exact(body).map_err(|error| DecodeError::malformed(WHAT, error));

@@ -19,8 +19,8 @@ const WINDOW: u64 = 4 * HEADERS_MAX as u64;
 #[derive(Clone, Debug)]
 pub struct Ancestors {
     hashes: BTreeMap<u64, B256>,
-    /// The block hashes that were proved from an earlier checkpoint. They are reused once that checkpoint proves to be
-    /// an ancestor of the current one.
+    /// The block hashes that were proved from an earlier trusted checkpoint. They are reused once that checkpoint
+    /// proves to be an ancestor of the current one.
     earlier: BTreeMap<u64, B256>,
 }
 
@@ -33,8 +33,8 @@ impl Ancestors {
         }
     }
 
-    /// Takes over the hashes that `old` proved from an earlier checkpoint. Walking down a long chain can take longer
-    /// than the interval at which checkpoints are replaced.
+    /// Takes over the hashes that `old` proved from an earlier trusted checkpoint. Walking down a long chain can take
+    /// longer than the interval at which checkpoints are replaced.
     pub fn inherit(&mut self, old: Self) {
         if self.hashes.last_key_value() == old.hashes.last_key_value() {
             *self = old;

@@ -7,8 +7,8 @@ use althing_types::{DecodeError, NodeId};
 
 use super::wire::{Ask, Item, PAGE_BYTES, Page};
 
-/// The timeout for downloading one page. It doubles with each timeout of the peer, up to three times, which is enough
-/// for a link of 256 kbit/s.
+/// The timeout for downloading one page of snapshot data. It doubles with each timeout of the peer, up to three times,
+/// which is enough for a link of 256 kbit/s.
 const PAGE_MS: u64 = 10_000;
 /// The time after which an unfinished download of several pages is also requested from idle peers. None of it can be
 /// verified before its last page arrives.
@@ -53,7 +53,7 @@ struct Transfer {
 
 impl Downloads {
     /// Creates an idle scheduler whose request ids follow `first_id`. It must be above the ids of any earlier instance,
-    /// whose late answers would otherwise be taken for false ones.
+    /// whose late answers would otherwise be taken for invalid answers to new requests.
     pub fn new(first_id: u64) -> Self {
         Self {
             waiting: VecDeque::new(),

@@ -89,7 +89,7 @@ impl SealerHistory {
         known.map(|set| (set.first, &set.sealers, &set.proof[..]))
     }
 
-    /// Returns whether this history proves that the block at `height` carries a recovery.
+    /// Returns whether this history proves that the block at `height` carries a quorum-recovery document.
     fn has_recovery_at(&self, height: u64) -> bool {
         self.set_at(height).is_some_and(|set| set.is_recovery_at(height))
     }
@@ -134,8 +134,9 @@ impl SealerHistory {
         })
     }
 
-    /// Verifies a change of sealers that a recovery made, and returns the new set. The committee's signatures cannot be
-    /// checked without the preceding state, so the recovery is accepted only if the administrator has installed it.
+    /// Verifies a change of sealers that a quorum-recovery document made, and returns the new set. The committee's
+    /// signatures cannot be checked without the preceding state, so the recovery is accepted only if the administrator
+    /// has installed it.
     fn recovered(&self, change: &Change) -> Result<Set, Unproven> {
         let document = Recovery::decode(&change.recovery).map_err(lie)?;
         let header = &change.block.header;
@@ -170,7 +171,8 @@ impl SealerHistory {
     ///
     /// # Errors
     ///
-    /// Fails if the signatures are invalid, or the history lacks an installed recovery or contradicts the checkpoint.
+    /// Fails if the signatures are invalid, or the history lacks an installed quorum-recovery document or contradicts
+    /// the trusted checkpoint.
     pub fn check_certificate(&self, certificate: &CommitCertificate) -> Result<(), Unproven> {
         let height = certificate.height;
         if let Some(missed) = self.missed_recovery(height) {
@@ -189,7 +191,7 @@ impl SealerHistory {
             .check_certificate(certificate, self.sealers_at(height), recovered)
     }
 
-    /// Returns the first installed recovery up to `height` that this history does not contain.
+    /// Returns the first installed quorum-recovery document up to `height` that this history does not contain.
     fn missed_recovery(&self, height: u64) -> Option<RecoveredHeight> {
         let is_crossed = |it: &RecoveredHeight| {
             self.set_at(it.height)
@@ -211,8 +213,8 @@ impl SealerHistory {
         self.sets.get(begun.checked_sub(1)?)
     }
 
-    /// Decodes a block's certificate and checks that it names this header, and that the header covers the section. It
-    /// does not verify the signatures.
+    /// Decodes a block's certificate and checks that it names this header, and that the header's `extraData` is the
+    /// hash of the block's consensus metadata (`Section`). It does not verify the signatures.
     fn certificate(&self, block: &Certified) -> Result<CommitCertificate, Unproven> {
         let hash = self.trust.hash_fn();
         let height = block.header.number;
@@ -225,8 +227,8 @@ impl SealerHistory {
         Ok(certificate)
     }
 
-    /// Returns whether this history agrees with every sealer set that `other` has proved above the checkpoint. The
-    /// heights of the changes may differ: where two sets share a quorum, any peer can pass a later block off as the
+    /// Returns whether this history agrees with every sealer set that `other` has proved above the trusted checkpoint.
+    /// The heights of the changes may differ: where two sets share a quorum, any peer can pass a later block off as the
     /// change.
     fn includes(&self, other: &Self) -> bool {
         let has = |set: &Set| {
@@ -245,7 +247,8 @@ impl SealerHistory {
     }
 }
 
-/// One peer's input to the choice of a snapshot: the sealer changes that it has proved, and its offer.
+/// One peer's input to the choice of a snapshot: the sealer changes that it has proved, and the snapshot that it
+/// offers.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     pub peer: NodeId,
@@ -262,8 +265,8 @@ pub struct Choice {
     pub sealer_history: SealerHistory,
     /// The height of the block that contains the snapshot's commitment.
     pub commitment_height: u64,
-    /// The hash of the block that contains the snapshot's commitment. Below the checkpoint, the caller must still
-    /// compare it with the checkpoint's ancestor.
+    /// The hash of the block that contains the snapshot's commitment. Below the trusted checkpoint, the caller must
+    /// still compare it with the checkpoint's ancestor.
     pub commitment_block: B256,
     pub commitment: SnapshotCommitment,
 }
@@ -273,8 +276,8 @@ type Failed = Vec<(NodeId, Unproven)>;
 /// Verifies the peers' snapshot offers. Returns the valid ones, newest first, and the peers whose offers failed, with
 /// the reasons.
 ///
-/// Sealers that have left since the checkpoint keep their keys, so one peer that proves their removal outweighs any
-/// number that leave it out.
+/// Sealers that have left since the trusted checkpoint keep their keys, so one peer that proves their removal outweighs
+/// any number that leave it out.
 ///
 /// # Errors
 ///

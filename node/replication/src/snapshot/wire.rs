@@ -27,7 +27,7 @@ const ITEM_BYTES_MAX: usize = 64 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
     /// Requests the peer's newest block that commits to a snapshot, as [`Certified`]. The fields identify the
-    /// requester's checkpoint, or block 0.
+    /// requester's trusted checkpoint, or block 0.
     Offer { height: u64, block: B256 },
     /// Requests the next [`Change`]s of the sealer set that take effect above the height `after`. An empty list means
     /// that there are no more.
@@ -76,11 +76,12 @@ pub struct Certified {
 /// The proof that the sealer set changed at a certified block.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Change {
-    /// The block that names the new sealers for the next height, or that carries the recovery which appoints them.
+    /// The block that names the new sealers for the next height, or that carries the quorum-recovery document which
+    /// appoints them.
     pub block: Certified,
-    /// The concatenated nodeIDs of the new sealers; empty if a recovery document names them.
+    /// The concatenated nodeIDs of the new sealers; empty if a quorum-recovery document names them.
     pub sealers: Bytes,
-    /// The encoded recovery document that changed the sealers; empty for an ordinary change.
+    /// The encoded quorum-recovery document that changed the sealers; empty for an ordinary change.
     pub recovery: Bytes,
 }
 
@@ -105,8 +106,8 @@ struct AskRecord {
 
 impl Item {
     /// Returns the height and hash of the block that a peer must have in order to answer, if the item depends on one.
-    /// An honest peer may be on a branch that a recovery has abandoned, and would be blamed for sending that branch's
-    /// data.
+    /// An honest peer may be on a branch that a recovery from quorum loss has abandoned, and would be blamed for
+    /// sending that branch's data.
     pub const fn required_block(&self) -> Option<(u64, B256)> {
         match *self {
             Self::Offer { height, block } | Self::Hashes { height, block } | Self::Chunks { height, block, .. } => {

@@ -6,12 +6,13 @@ use althing_types::{FaultModel, NodeId};
 
 use super::{Local, Status};
 
-/// Returns whether this node may start producing blocks: it already has a vote or a block, or a quorum of sealers has
-/// recorded that it does not abstain.
+/// Returns whether this node may start producing blocks: it already has a vote or a block, or a quorum of sealers
+/// reports being free to vote.
 ///
-/// A sealer that signs can no longer attest that the group is new. If fewer than a quorum knew that by then, the others
-/// would abstain from blocks that cannot be made without them. A peer's claim that it has already voted does not count,
-/// because a single liar could make it.
+/// A sealer with an empty vote log may have lost votes, so it waits until enough peers report that they have never
+/// signed, or a new block is committed. If signing began before a quorum had those reports, the rest would wait for a
+/// block that cannot be made without them. A peer's claim that it has already voted does not count, because a single
+/// liar could make it.
 pub(super) fn may_begin(own: &NodeId, local: &Local, statuses: &BTreeMap<NodeId, Status>, model: FaultModel) -> bool {
     let votes = |sealer: &&NodeId| {
         if *sealer == own {

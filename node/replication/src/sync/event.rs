@@ -17,15 +17,15 @@ pub enum SyncEvent {
     Peer { id: NodeId, up: bool },
     /// A new block is durable in this node's ledger.
     Committed,
-    /// The height through which this node abstains is now durable in the vote log and visible in [`super::Local`], so
-    /// it can be announced.
+    /// The height through which this node must not vote, because it may have lost earlier votes, is now durable in the
+    /// vote log and visible in [`super::Local`], so it can be announced.
     Determined,
     /// The consensus cannot commit the next block by itself, so sync should fetch it without delay.
     Fetch,
     /// The blocks that this peer sent were refused as invalid.
     Refused { peer: NodeId },
-    /// A peer's blocks do not extend this node's last block, or disagree with it about a recovery. Both nodes may be
-    /// honest.
+    /// A peer's blocks do not extend this node's last block, or disagree with it about a recovery from quorum loss.
+    /// Both nodes may be honest.
     OtherBranch { peer: NodeId },
     /// The host has finished a [`SyncOutput::Import`].
     ImportDone,

@@ -14,19 +14,20 @@ pub struct Local {
     pub head: Head,
     /// The sealers of the next block, according to the ledger.
     pub sealers: SealerSet,
-    /// The sealers according to the consensus. They differ from the ledger's when a recovery is adopted but not yet in
-    /// a block.
+    /// The sealers according to the consensus. They differ from the ledger's when a quorum-recovery document is adopted
+    /// but not yet in a block.
     pub voters: SealerSet,
     /// Whether this node ever voted in this group, or knows from `group.N.checkpoint` that the group has had blocks.
     pub voted: bool,
-    /// The height through which this node does not vote, if it abstains. It must be durable in the vote log, because it
-    /// is announced and peers rely on it.
+    /// The height through which this node does not vote, if it may have lost earlier votes. It must be durable in the
+    /// vote log, because it is announced and peers rely on it.
     pub abstaining_through: Option<u64>,
     /// Whether the group is running on this node and a quorum of sealers is connected, so that the consensus can decide
     /// blocks without sync.
     pub hears_quorum: bool,
     pub halted: bool,
-    /// Whether the ledger ends below the node's checkpoint, so that its sealers may be former ones. [`Local::new`] assumes that it does not.
+    /// Whether the ledger ends below the node's trusted checkpoint, so that its sealers may be former ones.
+    /// [`Local::new`] assumes that it does not.
     pub is_below_checkpoint: bool,
     /// The range of history that this node still stores. [`Local::new`] assumes that nothing is pruned.
     pub available: AvailableRange,
@@ -34,7 +35,7 @@ pub struct Local {
 
 impl Local {
     /// Combines the ledger's head and sealers with the status of the consensus. It assumes a complete ledger that has
-    /// reached its checkpoint.
+    /// reached its trusted checkpoint.
     pub fn new(head: Head, sealers: SealerSet, voted: bool, consensus: &ConsensusStatus, halted: bool) -> Self {
         Self {
             head,

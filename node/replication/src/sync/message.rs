@@ -24,12 +24,14 @@ pub struct Status {
     pub begun: bool,
     /// The sender's wall clock, in milliseconds since 1970.
     pub unix_ms: u64,
-    /// The last height at which the sender does not vote; 0 if it does not abstain. It is `u64::MAX` while that height
-    /// is undetermined, or while the sender's ledger is below its checkpoint.
+    /// The last height at which the sender does not vote; 0 if it has no such restriction, which follows a possible
+    /// loss of its vote log. It is `u64::MAX` while that height is undetermined, or while the sender's ledger is below
+    /// its trusted checkpoint.
     pub abstains_through: u64,
     pub available: AvailableRange,
     /// The number of hops from the sender to a quorum of sealers: 1 if it is connected to one, and otherwise, for an
-    /// observer, one more than its uplink's. It is `None` if the sender is cut off, behind or halted.
+    /// observer, one more than that of the member that relays its transactions. It is `None` if the sender is cut off,
+    /// behind or halted.
     pub distance: Option<u8>,
 }
 

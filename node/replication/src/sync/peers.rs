@@ -21,7 +21,8 @@ const SILENCE_MS_MAX: u64 = 15_000;
 const ANSWER_MS_MAX: u64 = REQUEST_TIMEOUT_MS + MESSAGE_BYTES_MAX as u64 / BYTES_PER_MS_MIN;
 
 /// The number of failed requests for one height after which non-sealers are asked for a while. The sealers that a
-/// lagging node knows may all have been removed since, and three that do not answer are never all in back-off at once.
+/// lagging node knows may all have been removed since, and waiting until all are in back-off would not work: with three
+/// silent sealers, the first one's back-off ends by the time the last has timed out.
 const FAILURES_PER_TURN: u64 = 3;
 
 /// A request for blocks that has not been answered yet.

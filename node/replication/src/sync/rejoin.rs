@@ -17,12 +17,12 @@ use althing_types::{B256, FaultModel, NodeId};
 use super::{Local, Status, SyncHost, SyncOutput, TransactionStatus};
 use crate::AbstentionEnd;
 
-/// The minimum interval between two barrier transactions (the empty transactions that end an abstention), in case the
-/// pool refuses or drops them.
+/// The minimum interval between two barrier transactions, in case the pool refuses or drops them. A barrier is an empty
+/// transaction that a node submits after losing its vote log; it may vote again above the block that includes it.
 const RESUBMIT_MS: u64 = 1_000;
 
-/// Determines when a node without its vote log may vote again, by proving that the group is new or by getting a barrier
-/// transaction committed.
+/// Determines when a node without its vote log may vote again, by proving that the group is new or by getting a fresh,
+/// empty transaction (a barrier) committed. No lost vote can be above that transaction's block.
 #[derive(Debug)]
 pub(super) struct Rejoin {
     own: NodeId,
@@ -32,14 +32,16 @@ pub(super) struct Rejoin {
     new_sealers: BTreeSet<NodeId>,
     /// Whether it has become impossible to prove that nobody has voted in this group yet.
     group_has_begun: bool,
-    /// The hash of the last barrier transaction: the empty transaction whose block determines the end of the
-    /// abstention.
+    /// The hash of the last barrier: an empty transaction that this node submitted after losing its vote log. It may
+    /// vote again above the block that includes it.
     barrier: Option<B256>,
-    /// The earliest time at which another barrier transaction may be submitted to end the abstention.
+    /// The earliest time at which this node may submit another barrier: the empty transaction above whose block it may
+    /// vote again after losing its vote log.
     submit_ms: u64,
     /// How often this process has found that votes were lost.
     losses: u64,
-    /// Whether the end of the abstention has been reported to the host since votes were last found to be lost.
+    /// Whether the height after which this node may vote again has been reported to the host since votes were last
+    /// found to be lost.
     is_reported: bool,
 }
 
@@ -57,26 +59,29 @@ impl Rejoin {
         }
     }
 
-    /// Returns whether this node has concluded, while it abstained, that the group is not new.
+    /// Returns whether this node, having no vote log, has concluded that the group is not new, so that it may have
+    /// voted before.
     pub(super) const fn group_has_begun(&self) -> bool {
         self.group_has_begun
     }
 
-    /// Records the hash of the barrier transaction that the host has submitted.
+    /// Records the hash of the submitted barrier: the empty transaction above whose block this node may vote again
+    /// after losing its vote log.
     pub(super) const fn barrier_submitted(&mut self, hash: B256) {
         self.barrier = Some(hash);
     }
 
-    /// Discards the progress towards ending the abstention, because the node has found a signature of its own that its
-    /// vote log lacks.
+    /// Discards the progress towards resuming voting, because the node has found a signature of its own that its vote
+    /// log lacks.
     pub(super) const fn votes_lost(&mut self) {
         self.losses += 1;
         self.barrier = None;
         self.is_reported = false;
     }
 
-    /// Returns the host's next action towards ending an abstention, if any: submitting a barrier transaction, or
-    /// recording the abstention's last height.
+    /// Returns the host's next action towards voting again after the loss of the vote log, if any: submitting a barrier
+    /// (a fresh, empty transaction whose block bounds the lost votes), or recording the last height at which the node
+    /// must not vote.
     ///
     /// `statuses` has the latest status of each connected peer. `is_in_sync` says whether the node is a member at the
     /// head of the chain; the others would refuse its transactions otherwise.

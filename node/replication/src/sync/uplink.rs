@@ -10,7 +10,8 @@ use super::{LAG_BLOCKS_MAX, Status};
 use crate::gossip::OWN_AFTER_MS;
 
 /// The maximum number of hops from an observer to a quorum ([`Status::distance`]). It ends the routing loop in which
-/// observers that are cut off together choose each other as uplink, and keep raising their distances.
+/// observers that are cut off together choose each other as uplink (the member that relays an observer's transactions),
+/// and keep raising their distances.
 const DISTANCE_MAX: u8 = 4;
 
 /// An observer's choice of the member that forwards its transactions to the sealers.
@@ -18,8 +19,8 @@ const DISTANCE_MAX: u8 = 4;
 pub(super) struct Uplink {
     chosen: Option<(NodeId, Status)>,
     since_ms: u64,
-    /// For each member, when a transaction last stayed pending too long while it was the uplink. A new connection does
-    /// not clear the entry.
+    /// For each member, when a transaction last stayed pending too long while it was the uplink (the member that relays
+    /// an observer's transactions). A new connection does not clear the entry.
     failed_ms: BTreeMap<NodeId, u64>,
 }
 
@@ -28,9 +29,9 @@ impl Uplink {
         self.chosen
     }
 
-    /// Chooses the uplink among the `members` that are in sync: the one with the fewest hops to a quorum, then the
-    /// least recent failure, then a sealer. Among equals the first wins, so that the choice is stable and a client's
-    /// transactions keep their order.
+    /// Chooses the uplink (the member that relays an observer's transactions) among the `members` that are in sync: the
+    /// one with the fewest hops to a quorum, then the least recent failure, then a sealer. Among equals the first wins,
+    /// so that the choice is stable and a client's transactions keep their order.
     pub(super) fn choose(
         &mut self,
         members: impl Iterator<Item = (NodeId, Status)>,
@@ -52,9 +53,9 @@ impl Uplink {
         self.chosen = best;
     }
 
-    /// Records a failure of the current uplink if a transaction has been pending too long, so that an equally near
-    /// member is preferred next. Only transactions sent through this uplink count, or one that no leader includes would
-    /// keep changing the choice.
+    /// Records a failure of the current uplink (the member that relays an observer's transactions) if a transaction has
+    /// been pending too long, so that an equally near member is preferred next. Only transactions sent through this
+    /// uplink count, or one that no leader includes would keep changing the choice.
     pub(super) fn judge(&mut self, now_ms: u64, is_waiting: impl FnOnce(RangeInclusive<u64>) -> bool) {
         let ages_ms = OWN_AFTER_MS..=now_ms.saturating_sub(self.since_ms);
         if let Some((peer, _)) = self.chosen

@@ -22,13 +22,13 @@ pub struct SyncView {
     /// The height of the ledger when the current catch-up began; 0 while the node is not syncing.
     pub starting_height: u64,
     /// The highest announced status that at least one honest sealer must have reached. An observer that is connected to
-    /// too few sealers to know uses its uplink's status.
+    /// too few sealers to know uses the status of the member that relays its transactions.
     pub highest: Option<Status>,
     /// The member through which this observer reaches the sealers: the one with the fewest hops to a quorum, according
     /// to its recent status. It is `None` on a sealer.
     pub uplink: Option<NodeId>,
-    /// Whether this node, having no vote log, has concluded that the group has already voted, so that it must abstain
-    /// for a while.
+    /// Whether this node, having no vote log, has concluded that the group has already voted, so that it must not vote
+    /// for a while, in case it contradicts a lost vote.
     pub group_has_begun: bool,
     /// The latest announcement of each connected peer.
     pub peers: Vec<(NodeId, Status)>,
@@ -45,8 +45,8 @@ impl SyncView {
     }
 }
 
-/// Returns the live sealers in ascending order: those that are connected, do not abstain, have a recent status and are
-/// at most one block behind this node. This node itself counts if `own_in_sync` is set.
+/// Returns the live sealers in ascending order: those that are connected, have not suspended voting, have a recent
+/// status and are at most one block behind this node. This node itself counts if `own_in_sync` is set.
 pub fn live(
     own: NodeId,
     own_in_sync: bool,

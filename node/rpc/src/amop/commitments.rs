@@ -14,25 +14,26 @@ use althing_types::NodeId;
 use super::quota::{Held, Quotas, Sender};
 use super::topic::Body;
 
-/// The time that a subscriber has to answer an authentication challenge. The challenge's hash must have been announced
-/// at least this long before its delivery.
+/// The time that a private topic's subscriber has to sign an authentication challenge. A challenge's hash must also be
+/// announced at least this long before delivery, so an impostor that relays the challenge to a real key holder gets the
+/// signature too late.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-/// How long the sender's node delays a challenge after announcing its hash. It exceeds `ANSWER_WITHIN` by half a
-/// second, in case the hash travels more slowly than the challenge. Both together must fit into the SDKs' timeout of 5
-/// s.
+/// How long a publisher's node delays an authentication challenge after announcing its hash to the subscriber's node.
+/// That node requires a gap of `ANSWER_WITHIN`; the extra half second allows for network jitter. The two durations
+/// together must fit into the SDKs' timeout of 5 s.
 pub(super) const REVEAL_AFTER: Duration = Duration::from_millis(2_500);
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
 pub(super) type Commitment = [u8; 32];
 
-/// Returns the hash by which a challenge is announced. It covers the topic, which names the subscriber, so it cannot be
-/// reused for another subscriber.
+/// Returns the hash with which a subscriber's authentication challenge is announced before delivery. It covers the
+/// topic, which names the subscriber, so it cannot be reused for another subscriber.
 pub(super) fn commitment(challenge: &Body) -> Commitment {
     keccak256(challenge.bytes()).0
 }
 
-/// The challenge hashes that peers have announced, with their arrival times. Each counts as a pending request in the
-/// peer's quota.
+/// The hashes of the authentication challenges that peers are about to send to local subscribers, with their arrival
+/// times. Each counts as a pending request in the peer's quota.
 #[derive(Debug, Default)]
 pub(super) struct Commitments(BTreeMap<(NodeId, Commitment), (Sender, Duration)>);
 

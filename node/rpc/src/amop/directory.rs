@@ -100,8 +100,8 @@ impl Directory {
         self.last_number
     }
 
-    /// Replaces a connection's subscriptions. `wanted` maps each topic to its challenge topic, if it is private. A
-    /// subscription that remains keeps its id.
+    /// Replaces a connection's subscriptions with the keys of `wanted`. For a private topic, the value is the auxiliary
+    /// topic on which the application receives authentication challenges. A subscription that remains keeps its id.
     pub(super) fn subscribe(&mut self, connection: Connection, wanted: BTreeMap<&str, Option<&str>>) {
         let mut old = self.by_connection.remove(&connection).unwrap_or_default();
         let mut new = BTreeMap::new();

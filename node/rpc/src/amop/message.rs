@@ -19,7 +19,7 @@ pub(crate) mod code {
     pub(crate) const NO_APPLICATION: i32 = 104;
 }
 
-/// Identifies an application's connection to the channel port.
+/// Identifies an application's connection to the port for FISCO's SDKs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Connection {
     pub(super) number: u64,

@@ -17,20 +17,21 @@ use super::message::Connection;
 use super::topic::Subscriber;
 use super::wire::ACCEPTED_MAX;
 
-/// How long the node waits for a publisher to report the result of a challenge. SDKs give up after 5 s and then report
-/// nothing.
+/// How long the node waits for a private topic's publisher to report whether a subscriber passed authentication. SDKs
+/// give up after 5 s and then report nothing.
 const VERDICT_WITHIN: Duration = Duration::from_secs(6);
-/// The minimum duration of one pass over a node's subscribers, which limits how often a rejected subscriber is
-/// challenged again.
+/// The minimum duration of one pass in which a private topic's subscribers on one node are authenticated. It limits how
+/// often a rejected subscriber is challenged again.
 const ROUND: Duration = Duration::from_secs(10);
-/// The time after which an accepted subscriber is challenged again, because a publisher can change its accepted keys
-/// without notifying the node.
+/// The time after which a private topic's subscriber must authenticate again, because the publisher can change the keys
+/// that it accepts without notifying the node.
 const RENEW_AFTER: Duration = Duration::from_secs(60);
 const VALID_FOR: Duration = Duration::from_secs(90);
 /// The maximum number of outstanding challenges to one node's subscribers. The limit is per node, so that unresponsive
 /// subscribers do not delay those on other nodes.
 const OPEN_PER_NODE: usize = 8;
-/// The maximum number of (publisher, topic) pairs that one tick examines for due challenges.
+/// The maximum number of (publisher, private topic) pairs that one timer tick searches for subscribers that need
+/// authenticating.
 const VISITS_PER_TICK: usize = 64;
 
 /// The authentication state of the subscribers to one private topic, for one publisher connection.
@@ -38,7 +39,8 @@ const VISITS_PER_TICK: usize = 64;
 struct Publication {
     /// The subscribers that passed the challenge, each with the time at which the publisher reported that.
     accepted: BTreeMap<Subscriber, Duration>,
-    /// The subscribers whose challenge result is outstanding, each with the time at which the publisher was asked.
+    /// The subscribers that the publisher was asked to authenticate and has not yet reported on, each with the time at
+    /// which it was asked.
     open: BTreeMap<Subscriber, Duration>,
     rounds: BTreeMap<NodeId, Round>,
 }
@@ -51,7 +53,8 @@ struct Round {
 }
 
 impl Publication {
-    /// Expires old results, and returns the subscribers that are due for a challenge. They are recorded as outstanding.
+    /// Expires old authentication results for a private topic, and returns the subscribers that its publisher should
+    /// challenge now. They are recorded as awaiting a result.
     fn visit(&mut self, topic: &str, directory: &Directory, now: Duration) -> Vec<Subscriber> {
         self.open.retain(|_, asked| now < *asked + VERDICT_WITHIN);
         self.accepted
@@ -102,7 +105,8 @@ type Key = (Connection, String);
 #[derive(Debug, Default)]
 pub(super) struct Publications {
     all: BTreeMap<Key, Publication>,
-    /// The last entry that the previous tick examined, or `None` to start from the beginning.
+    /// The (publisher, topic) pair at which the periodic search for subscribers to authenticate last stopped, or `None`
+    /// to start from the beginning.
     visited: Option<Key>,
 }
 

@@ -48,7 +48,7 @@ impl Sender {
 }
 
 impl Account {
-    /// Returns the size of this account's quota, as a multiple of a single connection's.
+    /// Returns the size of the messaging quota for this kind of sender, as a multiple of a single connection's.
     const fn share(self) -> usize {
         match self {
             Self::Connection(_) => 1,
@@ -167,8 +167,8 @@ impl Quotas {
         }
     }
 
-    /// Removes the accounts that hold no memory and are within their rate. Others outlive their connections, so that
-    /// reconnecting does not reset a limit.
+    /// Removes the usage records of senders that occupy no memory and are within their rate limit. Other records
+    /// outlive their connections, so that reconnecting does not reset a limit.
     pub(super) fn forget_idle(&mut self, now: Duration) {
         self.0
             .retain(|_, usage| usage.paid_at > now || usage.held != Held::default());

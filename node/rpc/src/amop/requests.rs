@@ -34,8 +34,8 @@ impl Request {
 pub(super) enum Attempt {
     Application(Connection, Seq),
     Peer(NodeId, u64),
-    /// A challenge whose hash was announced and whose delivery is being delayed. The random number only makes the key
-    /// unique.
+    /// The request is an authentication challenge, which waits for a fixed delay between the announcement of its hash
+    /// and its delivery. The random number only makes this value unique as a map key.
     Announced(u64),
 }
 
@@ -56,8 +56,9 @@ impl Requests {
         self.0.insert(attempt, (request, deadline));
     }
 
-    /// Removes and returns the request that waits for this attempt's answer. Returns `None` once the deadline has
-    /// passed, even if no tick has run yet, because the protection against relayed challenges depends on it.
+    /// Removes and returns the request that awaits the answer to this delivery attempt. Returns `None` as soon as the
+    /// deadline has passed, because a late answer to an authentication challenge could have been relayed by an
+    /// impostor.
     pub(super) fn take(&mut self, attempt: &Attempt, now: Duration) -> Option<Request> {
         self.0.get(attempt).filter(|(_, deadline)| now < *deadline)?;
         self.0.remove(attempt).map(|(request, _)| request)

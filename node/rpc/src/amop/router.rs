@@ -346,8 +346,9 @@ impl Router {
         }
     }
 
-    /// Sends a challenge's hash to the subscriber's node, and delays the challenge itself until the first tick after
-    /// `REVEAL_AFTER`. The delay also applies to a local subscriber.
+    /// Sends the hash of an authentication challenge to the subscriber's node, and delays the challenge itself by at
+    /// least `REVEAL_AFTER`, even for a local subscriber. The `commitments` module explains how this prevents relay
+    /// attacks.
     fn announce(&mut self, request: Request, to: NodeId, now: Duration, out: &mut impl Outlet) {
         if to != self.own {
             match out.send(&to, PeerMessage::Commit(commitment(&request.body)).encode()) {
@@ -423,8 +424,9 @@ impl Router {
         (sent == Sent::Queued).then_some(Attempt::Peer(to.node, id))
     }
 
-    /// Returns the request id (seq) to forward with a request. A challenge gets a random one: an attacker that knew the
-    /// original could deliver a late signature to the publisher in another message with that id.
+    /// Returns the request id to show to a request's recipient: the original, or a random one for an authentication
+    /// challenge. A recipient that knew a challenge's original id could evade its deadline, by sending the signature to
+    /// the publisher in another message with that id.
     fn shown_seq(&mut self, request: &Request) -> Seq {
         request.body.challenged().map_or(request.seq, |_| self.new_seq())
     }

@@ -13,7 +13,8 @@ const CHALLENGES: &str = "#!$VerifyChannel_";
 const PUBLISHER: &str = "#!$PushChannel_";
 /// The prefix of the topics for new-block notifications. The group id follows it.
 pub(crate) const BLOCKS: &str = "_block_notify_";
-/// The length of the suffix of a subscriber's challenge topic: an underscore and 32 random characters.
+/// The length of the suffix of the topic on which a subscriber receives authentication challenges: an underscore and 32
+/// random characters.
 const RANDOM_SUFFIX_BYTES: usize = 33;
 /// The maximum length of an authentication challenge in bytes. SDKs send 32 hex digits.
 const CHALLENGE_BYTES_MAX: usize = 64;
@@ -74,8 +75,9 @@ impl Subscriber {
         })
     }
 
-    /// Returns a topic that reaches only this subscriber, from any node. The challenge topic that the subscriber chose
-    /// is unsafe for this: others could subscribe to it too, and be credited with its signature.
+    /// Returns the topic that delivers an authentication challenge to this subscriber alone, from any node. A topic
+    /// chosen by the subscriber would be unsafe: an impostor could subscribe to it too, and be authenticated by the
+    /// real subscriber's answer.
     pub(super) fn challenge_topic(&self) -> String {
         format!("{CHALLENGES}{}", self.name())
     }

@@ -162,8 +162,8 @@ pub trait NodeBackend: Send + Sync {
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle>;
     /// Returns the broker for AMOP messages between applications. Must not block.
     fn amop(&self) -> &Arc<crate::amop::Amop>;
-    /// Accepts signed bundles of agencies' public facts from the operator, and returns held bundles whose digests the
-    /// operator does not know yet.
+    /// Accepts agencies' signed bundles of certificates and addresses from the operator, and returns stored bundles
+    /// whose digests the operator does not know yet.
     fn exchange_bundles(&self, _given: Vec<SignedBundle>, _known: &BTreeSet<B256>) -> BundleExchange {
         BundleExchange::default()
     }

@@ -15,8 +15,8 @@ pub struct ClientVersion {
     pub version: String,
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The suffix of FISCO's version string, from which its SDKs detect the algorithms: ` gm` in the SM edition,
-    /// otherwise empty.
+    /// The suffix of FISCO's version string, from which its SDKs detect the algorithms: ` gm` with Chinese SM
+    /// cryptography, otherwise empty.
     pub version_suffix: &'static str,
     /// The time at which the program was built, or empty if unknown.
     pub build_time: String,
@@ -66,7 +66,7 @@ pub struct GroupInfo {
     pub own: NodeId,
     /// The group's consensus protocol.
     pub consensus: ConsensusKind,
-    /// The step schedule of an Aura group, or `None` for other protocols.
+    /// The schedule of proposers' time slots under Aura consensus, or `None` for other protocols.
     pub steps: Option<althing_types::Steps>,
     /// How the state root is computed. Only a trie supports state proofs.
     pub state: StateKind,
@@ -95,9 +95,11 @@ pub struct ConsensusStatus {
 /// produce blocks, and otherwise 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyntheticViews {
-    /// The value to report as this node's view, even if it is an observer.
+    /// The health indicator that FISCO's methods report as this node's consensus view, even for an observer: the Unix
+    /// time in seconds while healthy, otherwise 0.
     pub own: u64,
-    /// The value to report as each sealer's view, sorted by nodeID.
+    /// The health indicator that FISCO's methods report as each sealer's consensus view, sorted by nodeID: the Unix
+    /// time in seconds while healthy, otherwise 0.
     pub sealers: Vec<(NodeId, u64)>,
 }
 

@@ -1,5 +1,5 @@
-//! Notifies channel clients of new blocks. FISCO's SDKs derive the `blockLimit` of their transactions from these
-//! heights.
+//! Notifies FISCO SDK clients of new blocks. They derive the expiry height (`blockLimit`) of their transactions from
+//! these notifications.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Lets a channel task wait for a group's new blocks, even across restarts of the group. It keeps no reference to the
-//! group, so that a stopped group's ledger can close.
+//! Lets a task that serves a FISCO SDK client wait for a group's new blocks, even across restarts of the group. It
+//! keeps no reference to the group, so that a stopped group's ledger can close.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -29,7 +29,8 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 /// The delay before the handshake response to FISCO's Java SDK. That SDK registers its callback only after sending, and
 /// never uses the connection if the response arrives first.
 const HANDSHAKE_PAUSE: Duration = Duration::from_millis(50);
-/// For each multiple of this size, a request takes one more of its connection's in-flight slots.
+/// Each time a request's size reaches a multiple of this many bytes, up to `SHORT_BODY_BYTES`, it counts once more
+/// towards its connection's limit on unanswered requests.
 const REQUEST_BYTES: usize = 1 << 10;
 
 /// Serves frames until the connection ends.
@@ -61,7 +62,8 @@ struct Connection {
     messages: Messages,
     /// The topic list that the client sent last.
     topics: Topics,
-    /// Whether `topics` is registered with the AMOP broker. It is not if all groups refuse this client.
+    /// Whether `topics` is registered with the broker for messages between applications (AMOP). A client that may read
+    /// none of the node's groups is not registered.
     is_subscriber: bool,
 }
 
@@ -148,8 +150,9 @@ impl Connection {
         self.link.push_ahead(Frame::new(kind::HEARTBEAT, seq, body));
     }
 
-    /// Waits until the connection has free in-flight slots for a request of `bytes` bytes, and room for its response.
-    /// The client's heartbeats are not read in the meantime, so the node sends its own.
+    /// Waits until the connection's limits on unanswered requests and unread responses allow a request of `bytes`
+    /// bytes. The client's heartbeats are not read in the meantime, so the node sends unsolicited ones, except under
+    /// protocol version 1.
     async fn admit(&self, bytes: usize, memory: Vec<Permit>) -> InFlight {
         let session = &self.link.session;
         // The rest of a long frame is charged to `memory`.

@@ -42,8 +42,9 @@ const TOPICS_MAX: usize = 4;
 const PAGE_RESULTS: usize = 500;
 /// The maximum number of database reads for one page of logs, weighted as for [`Limits::log_work`].
 const PAGE_WORK: u64 = 10_000;
-/// The lag in blocks from which a filter counts as a historical search. It then uses computation permits, so that it
-/// does not delay reads of receipts and new blocks.
+/// The number of blocks behind the head from which an event filter counts as a historical search. It then shares the
+/// concurrency limit of expensive queries (`Limits::computations`), so that it does not delay reads of receipts and new
+/// blocks.
 const LIVE_BLOCKS: u64 = 16;
 
 /// The rejection of a filter request: FISCO's result code, and a message that its SDKs only log.

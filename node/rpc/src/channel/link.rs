@@ -31,7 +31,7 @@ pub(super) fn limit_unsent(stream: &TcpStream) {
     }
 }
 
-/// A shared handle for sending frames to one channel connection.
+/// A shared handle for sending frames to one FISCO SDK connection.
 pub(crate) struct Link {
     /// The connection's session, with the client's identity and its backlog of unread responses.
     pub(crate) session: Arc<Session>,

@@ -28,7 +28,7 @@ pub struct ChannelConfig {
     pub tls: Arc<dyn ListenerTls>,
 }
 
-/// The channel port's address and TLS settings, and its connected clients.
+/// The listener for FISCO's SDKs: its address, TLS settings and connected clients.
 #[derive(Debug)]
 pub(crate) struct ChannelListener {
     pub(crate) local_addr: SocketAddr,

@@ -11,14 +11,15 @@ use super::link::Link;
 use super::topics::Topics;
 use crate::amop::{Application, FromApplication, ToApplication, code};
 
-/// The maximum size of a publisher's report on a challenge, which holds little more than a topic and a subscriber's
-/// name.
+/// The maximum size in bytes of a publisher's report on whether a private topic's subscriber passed authentication. It
+/// holds little more than the topic and the subscriber's name.
 const VERDICT_BYTES_MAX: usize = 2 << 10;
-/// The size up to which an AMOP answer is sent with the ordinary responses, bypassing the AMOP queue. An answer with
-/// only a topic always fits.
+/// The size in bytes up to which an answer from another application (AMOP) is queued with the RPC responses, instead of
+/// in the low-priority message queue. An answer that contains only its topic name always fits.
 const SHORT_ANSWER_BYTES: usize = 255;
 
-/// Connects one channel connection to the AMOP broker, until this value is dropped.
+/// Connects one FISCO SDK connection to the broker for messages between applications (AMOP), until this value is
+/// dropped.
 pub(super) struct Messages {
     link: Arc<Link>,
     application: Application,

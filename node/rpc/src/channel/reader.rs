@@ -15,7 +15,7 @@ use crate::limits::decode_queue::DecodeQueue;
 use crate::limits::permits::Permit;
 use crate::metrics::ChannelFault;
 
-/// The reason why a channel connection was closed.
+/// The reason why a FISCO SDK connection was closed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum End {
     #[error(transparent)]
@@ -27,7 +27,7 @@ pub(crate) enum End {
 
 /// The result of reading one channel frame.
 pub(super) enum Arrival {
-    /// A complete frame, with the permits that account for its memory.
+    /// A complete frame, with its reservation in the server's memory budget for requests.
     Whole(Frame, Vec<Permit>),
     /// A frame whose body was skipped because of a size or memory limit. The connection stays open, because an SDK
     /// takes 20 s to reconnect.
@@ -47,8 +47,8 @@ impl<'a, S: AsyncRead + Unpin> Reader<'a, S> {
         Self { stream, link, turns }
     }
 
-    /// Reads the next frame, and waits for the client's turn to have it decoded. Fails on an I/O error, a timeout or an
-    /// invalid length.
+    /// Reads the next frame, and then waits in the queue that shares decoding time fairly among clients. Fails on an
+    /// I/O error, a timeout or an invalid length.
     pub(super) async fn next(&mut self) -> Result<Arrival, End> {
         let limits = self.link.session.limits();
         let mut idle_since = Instant::now();

@@ -28,18 +28,19 @@ use crate::session::{Answer, Call, Session, json};
 /// The RPC methods that submit a transaction and cause its receipt to be pushed.
 const METHODS: [&str; 2] = ["sendRawTransaction", WITH_PROOFS];
 const WITH_PROOFS: &str = "sendRawTransactionAndGetProof";
-/// The delay before a transaction's hash is sent to the Java SDK a second time, and the minimum further delay before
-/// its receipt. It keeps that SDK from handling the receipt first.
+/// The delay before a transaction's hash is sent to FISCO's Java SDK a second time, and the minimum further delay
+/// before its receipt. That SDK handles frames out of order, and loses a receipt that it handles before the hash.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The maximum number of transactions that are submitted to the pool, or whose receipts are read, in one step.
 const BATCH_MAX: usize = 256;
 /// The maximum number of outstanding receipts per connection and group, about the capacity of a pool. Further
 /// transactions wait before they are submitted.
 const WAITING_MAX: usize = 150_000;
-/// The bytes of receipts after which a read stops and releases its permit.
+/// The bytes of receipts after which one ledger read ends, so that other clients' reads can run.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// The in-flight slots and memory permits that a request holds until it is answered.
+/// A request's share of the connection's limit on unanswered requests and of the server's memory budget. Both are
+/// released when it is answered.
 pub(super) type InFlight = (Option<OwnedSemaphorePermit>, Vec<Permit>);
 
 /// Submits the transactions of one channel connection, with one background task per group.
@@ -133,13 +134,14 @@ type Owed = (Seq, Submitted);
 /// their hashes.
 struct Paused {
     until: Instant,
-    /// The responses to send a second time before the receipts, as a workaround for FISCO's Java SDK.
+    /// The responses with the transactions' hashes, to send again before the receipts. FISCO's Java SDK handles frames
+    /// out of order, and loses a receipt that it handles before the hash.
     repeats: Vec<Frame>,
     owed: Vec<Owed>,
 }
 
 /// The task that submits one connection's transactions to one group and pushes their receipts. A transaction moves from
-/// `paused` through `pooled` to `decided`.
+/// `paused` (letting its hash reach the client first) through `pooled` (awaiting a block) to `decided` (receipt ready).
 struct Receipts {
     link: Arc<Link>,
     commits: Commits,
@@ -242,8 +244,9 @@ impl Receipts {
         Ok((group, results))
     }
 
-    /// Processes the batches whose pause has elapsed: repeats their responses and pauses again if needed, and otherwise
-    /// starts to wait for their receipts.
+    /// Advances the submitted transactions whose receipts were delayed so as not to overtake their hashes. Once a
+    /// batch's delay has elapsed, it either resends the hashes and delays again (for FISCO's Java SDK), or starts to
+    /// wait for the receipts.
     fn resume(&mut self) {
         let now = Instant::now();
         while let Some(mut paused) = self.paused.pop_front_if(|paused| paused.until <= now) {
@@ -258,8 +261,8 @@ impl Receipts {
         }
     }
 
-    /// Puts each transaction into `decided` if its outcome is known, and otherwise into `pooled`. If `group` is `None`,
-    /// all keep waiting, because a stopped group saves its pool.
+    /// Puts each transaction into `decided` if it was committed, rejected or dropped, and otherwise into `pooled`. If
+    /// the group is unavailable (`None`), all go into `pooled`, because the transaction pool survives a restart.
     fn sort(&mut self, group: Option<&dyn GroupBackend>, owed: Vec<Owed>) {
         for owed in owed {
             if group.is_some_and(|group| owed.1.is_decided(group)) {

@@ -17,10 +17,12 @@ use tokio::time::Instant;
 use crate::backend::GroupBackend;
 use crate::session::Session;
 
-/// The greatest lag, in blocks, at which a delayed response still waits for a peer to catch up.
+/// The most blocks that a peer may lag and still be waited for before an ethers.js transaction is answered. The wait is
+/// needed because a load balancer may send the client's next request to that peer.
 const LAG_MAX: u64 = 2;
 
-/// The interval at which peers' heights are polled while a response waits for them to catch up.
+/// The interval at which peers' heights are polled while the response to an ethers.js transaction waits for them to get
+/// its block.
 const LAG_POLL: Duration = Duration::from_millis(10);
 
 /// Returns whether a batch that submits a transaction appears to come from ethers.js. That library adds

@@ -21,8 +21,8 @@ use crate::types::RangeQuery;
 
 /// The time without a poll after which any filter may be evicted.
 const ABANDONED: Duration = Duration::from_secs(7 * 24 * 3600);
-/// A client that holds at most `1 / SAFE_SHARES` of the filter capacity does not lose its idle filters to another
-/// client that floods the node with new ones.
+/// Protects small clients from filter eviction: one that uses at most `1 / SAFE_SHARES` of the filter capacity does not
+/// lose its idle filters to a client that floods the node. `FilterStore::evictable` has the exact rules.
 const SAFE_SHARES: usize = 64;
 
 /// The id of a filter. It is random, so that a client cannot poll or remove another client's filter.
@@ -95,8 +95,8 @@ impl FilterStore {
         }
     }
 
-    /// Acquires `weight` permits for a new filter. Fails if the connection, the client or the node has reached its
-    /// limit.
+    /// Reserves `weight` units of the filter capacity for a new filter. Fails if the connection, the client or the node
+    /// has reached its limit.
     fn acquire_permits(
         &self,
         filters: &HashMap<FilterId, Filter>,
@@ -124,13 +124,14 @@ impl FilterStore {
         acquired.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
     }
 
-    /// Returns the idle filters that may be evicted to give `owner` another `weight` permits. Those of the client with
-    /// the most permits come first, and then the longest idle.
+    /// Returns the idle filters that may be evicted to give `owner` another `weight` units of filter capacity. Those of
+    /// the client that uses the most come first, and then the longest idle.
     ///
-    /// - If the owner's connection is at its limit, only that connection's filters qualify.
-    /// - If the node is full and the owner has no filter yet, every idle filter qualifies.
-    /// - Otherwise, abandoned filters qualify. So do the owner's and those of clients that would still hold more than
-    ///   the owner, unless `SAFE_SHARES` protects them.
+    /// If the owner's connection is at its limit, only that connection's filters qualify. Failing that, if the node is
+    /// full and the owner has no filter yet, every idle filter qualifies.
+    ///
+    /// Otherwise, filters that were not polled for `ABANDONED` qualify. So do those of a client that uses more than `1
+    /// / SAFE_SHARES` of the capacity, if it is the owner or would still use more than the owner.
     fn evictable(
         &self,
         filters: &HashMap<FilterId, Filter>,

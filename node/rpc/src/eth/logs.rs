@@ -38,8 +38,8 @@ pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQue
     )))
 }
 
-/// Builds a log query whose result limit also fits into one response. Otherwise a filter could never get past a large
-/// page.
+/// Builds a log query whose limit on results is low enough for them to fit into one response. Otherwise every poll of a
+/// filter could fail on the same oversized page of logs.
 fn within(limits: &Limits, from: u64, to: u64, filter: &LogFilter) -> LogQuery {
     let fitting = limits.response_bytes as usize / RESULT_BYTES;
     LogQuery {

@@ -13,7 +13,7 @@ pub(super) fn client_version(call: &Call<'_>) -> Answer {
     call.answer(&format!("althing/v{}/{platform}", facts.version))
 }
 
-/// Handles `web3_sha3`: returns the Keccak-256 of the data, even in the SM edition.
+/// Handles `web3_sha3`: returns the Keccak-256 of the data, even on a chain that hashes with SM3.
 pub(super) fn sha3(call: &Call<'_>) -> Answer {
     let data: Bytes = call.arguments.required(0, "data")?;
     call.answer(&alloy_primitives::keccak256(data))

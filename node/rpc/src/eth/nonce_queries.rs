@@ -44,8 +44,8 @@ impl NonceQueries {
         self.queried.lock().put((group, account), now);
     }
 
-    /// Returns whether the account's nonce was queried recently, and removes the record. A client that then increments
-    /// the nonce itself is therefore delayed only once.
+    /// Returns whether the account's nonce was queried recently, and removes the record. Such a query suggests
+    /// ethers.js, whose transactions get a delayed response; the removal limits this to one transaction per query.
     pub(super) fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
         let queried_at = self.queried.lock().pop(&(group, account));
         queried_at.is_some_and(|at| now.duration_since(at) < self.window)

@@ -290,8 +290,8 @@ pub(crate) struct ReceiptObject<'a> {
     revert_reason: Option<String>,
 }
 
-/// Returns the error message of a transaction that failed on one of this ledger's limits or permissions. An ordinary
-/// revert gives `None`: clients can replay it, whereas these failures do not exist on Ethereum.
+/// Returns the error message of a transaction that failed on a limit or permission that Ethereum does not have. An
+/// ordinary revert gives `None`, because clients can get its reason by repeating the call.
 fn ledger_reason(receipt: &Receipt) -> Option<String> {
     const REVERT: u32 = 22;
     let arguments = receipt

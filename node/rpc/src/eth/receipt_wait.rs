@@ -111,7 +111,8 @@ impl ReceiptWaits {
     }
 }
 
-/// The permits of one request that waits for receipts. They are counted in the `receipts_waiting` gauge until dropped.
+/// One request's share of the limit on receipts that may be awaited at once. It is counted in the `receipts_waiting`
+/// gauge until dropped.
 struct WaitPermits {
     _permit: OwnedSemaphorePermit,
     count: i64,

@@ -15,7 +15,8 @@ use crate::session::{Answer, Call, Session, json};
 use crate::work::Params;
 
 /// Handles all `eth_sendRawTransaction` calls of a batch at once, and returns a hash or an error for each. `methods`
-/// names all methods in the batch, by which ethers.js is recognised.
+/// names all methods in the batch. They identify ethers.js, whose response is delayed until its cached nonce has
+/// expired.
 pub(super) fn send_raw<'a>(
     session: &'a Arc<Session>,
     calls: &'a [Params<'a>],

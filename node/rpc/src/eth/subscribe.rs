@@ -62,8 +62,8 @@ pub(crate) fn subscriptions() -> Result<RpcModule<()>, RegisterMethodError> {
 
 type SubscriptionStart = (Topic, Arc<dyn GroupBackend>, Receiver<GroupEvent>, u64, Vec<Permit>);
 
-/// Parses an `eth_subscribe` request, reserves its permits and starts to receive the group's events. This happens
-/// before the response is sent, so that no event is missed.
+/// Parses an `eth_subscribe` request, counts it against the limit on subscriptions and starts to receive the group's
+/// events. This happens before the response is sent, so that no event is missed.
 fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, RpcError> {
     let call = Call::new(session, params, Cancel::default())?;
     let name: String = call.arguments.required(0, "subscription")?;
@@ -146,8 +146,8 @@ struct Subscription {
 }
 
 impl Subscription {
-    /// Sends notifications, starting at the block `next`, until an error occurs or the group stops. Ending with the
-    /// group releases its ledger.
+    /// Sends notifications, starting at the block `next`, until an error occurs or the group stops. It must end then,
+    /// so that it does not keep the group's database open.
     async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: LogCursor) -> Result<Infallible, EndReason> {
         // A `newHeads` subscription may start at a block that is already committed (see `MissedHeads`).
         self.catch_up(&mut next).await?;

@@ -182,7 +182,8 @@ struct Signature {
     v: V,
 }
 
-/// The `v` field of a signature in FISCO's JSON: the recovery bit, or the signer's public key in the SM edition.
+/// The `v` field of a signature in FISCO's JSON: the ECDSA recovery bit, or the signer's public key for an SM2
+/// signature.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum V {

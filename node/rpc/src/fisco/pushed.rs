@@ -18,7 +18,7 @@ const INVALID_NONCE: u32 = 6;
 const BLOCK_LIMIT_CHECK_FAIL: u32 = 16;
 const TRANSACTION_REFUSED: u32 = 29;
 
-/// A transaction that a channel client has submitted, with what is needed to build its receipt later.
+/// A transaction that a FISCO SDK client has submitted, with what is needed to build its receipt later.
 #[derive(Clone, Debug)]
 pub(crate) struct Submitted {
     pub(crate) hash: B256,

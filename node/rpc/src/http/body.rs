@@ -14,7 +14,7 @@ use crate::session::ListenerContext;
 
 /// The size up to which a request body does not count towards the shared memory budget.
 pub(crate) const SHORT_BODY_BYTES: usize = 64 << 10;
-/// The bytes of a large request body that one memory permit covers.
+/// The unit, in bytes, in which a large request body reserves memory from the server's shared budget.
 const PERMIT_BYTES: usize = 256 << 10;
 pub(crate) const BODY_PERMITS: usize = 256;
 
@@ -22,7 +22,7 @@ pub(crate) const BODY_PERMITS: usize = 256;
 /// bytes per entry, before it checks the batch's length.
 pub(crate) const COMMAS_MAX: usize = 1 << 20;
 
-/// Returns the number of memory permits that a request body or message of this size needs.
+/// Returns how many units of the server's shared memory budget a request body or message of this size must reserve.
 pub(crate) const fn permits_for(bytes: usize) -> usize {
     bytes.saturating_sub(SHORT_BODY_BYTES).div_ceil(PERMIT_BYTES)
 }
@@ -36,9 +36,9 @@ pub(crate) fn check_commas(bytes: &[u8]) -> Result<(), RpcError> {
     Ok(())
 }
 
-/// Buffers the body of a request, acquiring memory permits as bytes arrive. Returns the request with the permits to
-/// hold until it is answered, or an HTTP error response. A short body needs no permit, so it never waits for other
-/// clients.
+/// Buffers the body of a request, reserving memory from the server's shared budget as bytes arrive. Returns the request
+/// with the reservation to keep until it is answered, or an HTTP error response. A short body reserves nothing, so it
+/// never waits for other clients.
 pub(crate) async fn read(
     context: &ListenerContext,
     client_id: &ClientId,

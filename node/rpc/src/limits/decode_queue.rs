@@ -33,7 +33,8 @@ impl DecodeQueues {
 /// The queue in which one client's requests wait to be decoded, in order of arrival.
 #[derive(Debug)]
 pub(crate) struct DecodeQueue {
-    /// The bytes that the client has had decoded without yet yielding to other tasks for them.
+    /// The client's accumulated decoding cost, in bytes. For every `TURN_BYTES` of it, the client's next request must
+    /// first yield once to other tasks.
     owed: Arc<Mutex<usize>>,
 }
 

@@ -32,7 +32,7 @@ pub(crate) struct FlowControl {
     pub(crate) unread: ConnectionBacklog,
     pub(crate) handshake: Handshake,
     pub(crate) closing: Closing,
-    /// The memory permits of large WebSocket requests that are still being handled.
+    /// The reservations in the server's memory budget for large WebSocket requests that are still being handled.
     memory: Mutex<Vec<Permit>>,
 }
 
@@ -43,14 +43,14 @@ impl FlowControl {
         RequestGuard(Arc::clone(self))
     }
 
-    /// Takes over the memory permits of a WebSocket message that jsonrpsee has read, and holds them until no request is
-    /// in flight.
+    /// Takes over the memory reservation of a WebSocket message that jsonrpsee has read, and keeps it until the
+    /// connection has no request in flight.
     pub(crate) fn hold_memory(&self, memory: &mut Vec<Permit>) {
         self.memory.lock().append(memory);
     }
 
-    /// Releases the memory permits of received messages if no request is in flight. It is also called periodically,
-    /// because a malformed message never becomes a request.
+    /// Returns the memory reserved for received messages to the shared budget if no request is in flight. It is also
+    /// called periodically, because a malformed message starts no request whose end would release its memory.
     pub(crate) fn release_idle_memory(&self) {
         if self.requests.load(Ordering::Acquire) == 0 {
             self.memory.lock().clear();

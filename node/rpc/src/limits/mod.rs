@@ -31,7 +31,7 @@ pub struct Limits {
     pub log_results: usize,
     /// The maximum number of addresses and topics in one log filter. Default 1000.
     pub log_values: usize,
-    /// The maximum number of open connections on the JSON-RPC and channel ports together. Default 1024.
+    /// The maximum number of open connections on the JSON-RPC and FISCO SDK ports together. Default 1024.
     pub connections: usize,
     /// The maximum number of unanswered requests on one WebSocket or channel connection, including those that wait for
     /// a receipt. Reading pauses at this limit, and on a WebSocket also at 256 KiB of requests. Default 256.
@@ -60,7 +60,7 @@ pub struct Limits {
     /// immediately. Default 1024.
     pub receipt_waits: usize,
     /// How long ethers.js caches a response, plus a margin. The response to its transactions is delayed at least this
-    /// long. Default 260 milliseconds.
+    /// long, so that the next one does not reuse a cached nonce. Default 260 milliseconds.
     pub client_cache: Duration,
     /// The time within which a request counts as the follow-up to an earlier one: a transaction after a nonce query, or
     /// a `newHeads` subscription after a wait for a receipt. Default 2 seconds.
@@ -74,7 +74,7 @@ pub struct Limits {
     pub unread_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,
-    /// Time until a channel connection without a frame in either direction is closed. Default 1 minute.
+    /// The time after which a FISCO SDK connection is closed if no frame passes in either direction. Default 1 minute.
     pub channel_idle_timeout: Duration,
     /// The maximum number of concurrent calls, gas estimates, log searches and proofs; others wait. Default 4.
     pub computations: usize,

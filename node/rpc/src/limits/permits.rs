@@ -10,8 +10,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// The identity to which per-client limits apply.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ClientId {
-    /// Any client on localhost, including those behind a local proxy. They cannot be distinguished, so the per-client
-    /// share of permits does not apply.
+    /// Any client on localhost, including those behind a local proxy. They cannot be told apart, so together they may
+    /// use a resource's whole capacity instead of one client's share.
     Local,
     /// All clients at one IPv4 address, or in one IPv6 /64 network, which typically belongs to one customer.
     Address(IpAddr),
@@ -55,7 +55,8 @@ impl<T> PerClient<T> {
     }
 }
 
-/// The number of permits from which a client may no longer draw on a pool's reserve.
+/// A remote client that already holds this many of a semaphore's permits is refused the last eighth of them by
+/// `PermitPool::try_acquire`, which keeps those for other clients.
 const RESERVE_PER_CLIENT: usize = 2;
 
 /// A semaphore that also limits each client's share, by default to three quarters of the permits.
@@ -63,8 +64,8 @@ const RESERVE_PER_CLIENT: usize = 2;
 pub(crate) struct PermitPool {
     all: Arc<Semaphore>,
     per_client: usize,
-    /// The number of permits reserved for clients that hold few, so that the operator can still connect when two other
-    /// clients hold all they may.
+    /// The number of semaphore permits kept for clients that hold fewer than `RESERVE_PER_CLIENT`, so that a few busy
+    /// clients cannot lock out the operator.
     reserve: usize,
     clients: PerClient<Semaphore>,
     /// The per-client semaphore for localhost. Local clients may hold every permit, but their excess requests queue

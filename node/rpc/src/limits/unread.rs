@@ -46,8 +46,8 @@ pub(crate) struct ConnectionBacklog {
 }
 
 impl ConnectionBacklog {
-    /// Associates this connection with its client's shared backlog. It must be called before the first response; later
-    /// calls have no effect.
+    /// Makes this connection's unread responses count towards its client's total. It must be called before the first
+    /// response; later calls have no effect.
     pub(crate) fn bind_client(&self, client_id: &ClientId, answers: &ClientBacklogs) {
         self.client
             .get_or_init(|| answers.0.get_or_insert_with(client_id, ClientBacklog::default));
@@ -69,24 +69,24 @@ impl ConnectionBacklog {
         self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// Raises the backlog to at least `bytes`, the size of a blocked write. This accounts for jsonrpsee's own errors,
-    /// which bypass `add` and echo request ids of any length. Returns false if such output takes the client over its
-    /// budget.
+    /// Raises the connection's count of unread response bytes to at least `bytes`, the size of a blocked write. This
+    /// covers the errors that jsonrpsee generates itself, which are not otherwise counted and echo request ids of any
+    /// length. Returns false if the count rose by more than `FRAMING` and the client is now over its limit.
     pub(crate) fn raise_to(&self, bytes: usize) -> bool {
         let unknown = bytes.saturating_sub(self.bytes.load(Ordering::Acquire));
         self.add(unknown);
         unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
     }
 
-    /// Adds notifications that might never be sent to the backlog. Dropping the returned guard removes the bytes that
-    /// were not handed over.
+    /// Counts `bytes` of notifications as unread by the client before they are queued for sending. Dropping the
+    /// returned guard subtracts the bytes that were never queued.
     pub(crate) fn reserve(&self, bytes: usize) -> BacklogReservation<'_> {
         self.add(bytes);
         BacklogReservation { unread: self, bytes }
     }
 
-    /// Removes written bytes from the backlog, and wakes waiting requests. `bytes` may include framing, so the backlog
-    /// saturates at zero.
+    /// Subtracts bytes written to the socket from the count of unread responses, and wakes the requests that wait for
+    /// room. `bytes` may include uncounted framing, so the count saturates at zero.
     pub(crate) fn release(&self, bytes: usize) {
         let less = |held: usize| Some(held.saturating_sub(bytes));
         let before = self.bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, less);
@@ -96,8 +96,8 @@ impl ConnectionBacklog {
         self.client().taken.notify_waiters();
     }
 
-    /// Returns whether the backlog has room for another response. Half of a client's budget is reserved for its
-    /// connections that have read everything.
+    /// Returns whether the connection and its client have few enough unread bytes to allow another response. Half of a
+    /// client's limit is reserved for its connections that have read everything.
     pub(crate) fn has_capacity(&self) -> bool {
         let own = self.bytes.load(Ordering::Acquire);
         let budget = if own == 0 {
@@ -108,14 +108,14 @@ impl ConnectionBacklog {
         own <= CONNECTION_BYTES_MAX && self.client().bytes.load(Ordering::Acquire) <= budget
     }
 
-    /// Returns whether this connection has unread responses while its client is over its total budget, which blocks all
-    /// of that client's connections.
+    /// Returns whether this connection has more than `FRAMING` bytes of unread responses while its client is over its
+    /// total limit on them, which blocks all of that client's connections.
     pub(crate) fn is_in_the_way(&self) -> bool {
         self.bytes.load(Ordering::Acquire) > FRAMING && self.client().bytes.load(Ordering::Acquire) > CLIENT_BYTES_MAX
     }
 
-    /// Adds an AMOP message to the backlog, or returns false if it does not fit. An answer to the connection's own
-    /// request may use twice the usual limit.
+    /// Counts a message from another application (AMOP) as unread, or returns false if the connection or its client has
+    /// too many unread message bytes. An answer to a request from this connection may use twice the usual limit.
     pub(crate) fn add_message(&self, bytes: usize, is_answer: bool) -> bool {
         let share = if is_answer { 2 } else { 1 };
         let counts = [&self.message_bytes, &self.client().message_bytes];
@@ -130,7 +130,7 @@ impl ConnectionBacklog {
         fits
     }
 
-    /// Removes the bytes of written AMOP messages from the backlog.
+    /// Subtracts `bytes` from the count of unread application messages (AMOP), once they are written to the socket.
     pub(crate) fn release_message(&self, bytes: usize) {
         self.message_bytes.fetch_sub(bytes, Ordering::AcqRel);
         self.client().message_bytes.fetch_sub(bytes, Ordering::AcqRel);
@@ -152,16 +152,16 @@ impl ConnectionBacklog {
     }
 }
 
-/// The bytes of notifications that are counted in the backlog but not yet queued for sending. Any that remain are
-/// released when this is dropped.
+/// The bytes of notifications that are counted as unread by the client but not yet queued for sending. Dropping this
+/// subtracts any that remain.
 pub(crate) struct BacklogReservation<'a> {
     unread: &'a ConnectionBacklog,
     bytes: usize,
 }
 
 impl BacklogReservation<'_> {
-    /// Records that `bytes` of the reserved notifications were queued for sending, so that they stay in the backlog
-    /// until written.
+    /// Records that `bytes` of notifications were queued for sending, so that they count as unread until written, even
+    /// after this guard is dropped.
     pub(crate) const fn hand_over(&mut self, bytes: usize) {
         self.bytes = self.bytes.saturating_sub(bytes);
     }

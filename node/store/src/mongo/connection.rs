@@ -38,7 +38,8 @@ pub(super) struct Connection {
     pub(super) client: Client,
     pub(super) database: Database,
     pub(super) collections: Collections,
-    /// Idle sessions for later writes. Each is registered in the database, so that a successor can kill it.
+    /// Idle sessions for later writes. Each is registered in the database, so that a process that takes over the
+    /// database can kill it to abort its open transaction.
     pub(super) sessions: Mutex<Vec<(Lane, ClientSession)>>,
     is_created: AtomicBool,
     /// The latest cluster time in any response, which reads pass as `afterClusterTime`. Otherwise they would miss

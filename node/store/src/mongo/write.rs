@@ -20,7 +20,8 @@ use crate::rules;
 /// How long a conflicting writer is given to finish before its session is killed.
 const CONFLICT_TIME: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// The number of recent session ids that the database keeps for block writes, and for vote writes.
+/// The number of recent session ids that the database keeps for block writes, and for vote writes, so that a blocked
+/// writer can kill those sessions.
 const SESSIONS: i32 = 64;
 /// The size in bytes at which an insert command is split. MongoDB allows 16 MB and 100,000 documents per command.
 const COMMAND_BYTES: usize = 8 << 20;
@@ -59,7 +60,8 @@ pub(super) async fn write(
     is_written.then_some(()).ok_or_else(|| StoreError::OwnerChanged.into())
 }
 
-/// Runs the write transaction once. Returns false, having written nothing, if the owner record is not the expected one.
+/// Runs the write transaction once. Returns false, having written nothing, if the fencing token is not the expected
+/// one.
 async fn attempt(
     connection: &Connection,
     session: &mut ClientSession,
@@ -157,8 +159,8 @@ async fn session(connection: &Connection, lane: Lane) -> Result<ClientSession, F
     Ok(session)
 }
 
-/// Kills all sessions registered for `lane` except `own`, which aborts their transactions. A MongoDB user needs no
-/// privilege to kill its own sessions.
+/// Kills all sessions registered for the write stream `lane` (blocks or votes) except `own`, which aborts their
+/// transactions. A MongoDB user needs no privilege to kill its own sessions.
 async fn end_other_sessions(connection: &Connection, lane: Lane, own: &ClientSession) -> Result<(), Failure> {
     let Some(register) = connection.record(&register_id(lane)).await? else {
         return Ok(());

@@ -76,7 +76,7 @@ pub(super) async fn write(
     Ok(())
 }
 
-/// The writes to one table. No key occurs twice, as one statement requires.
+/// The writes to one table. No key occurs twice, because one SQL statement cannot change a row twice.
 #[derive(Default)]
 struct Table<'a> {
     name: &'static str,

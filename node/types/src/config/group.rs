@@ -19,7 +19,8 @@ pub struct GroupConfig {
     pub storage: StorageEngine,
     /// The `[storage]` settings for an external database.
     pub store: StoreConfig,
-    /// `[storage] archive`: whether the node keeps all blocks, receipts and states. It never begins with a snapshot.
+    /// `[storage] archive`: whether the node keeps all blocks, receipts and states. Such a node never joins a group
+    /// from a state snapshot.
     pub archive: bool,
     /// How long old blocks are kept before they are pruned (`[retention]`).
     pub retention: Retention,
@@ -158,10 +159,11 @@ pub struct StoreConfig {
     ///
     /// If this is set together with `type=rocksdb`, the ledger is moved from the database to the local disk.
     pub connection: String,
-    /// `local_blocks`: how many of the newest blocks the local disk keeps.
+    /// How many of the newest blocks the local disk keeps when an external database holds the ledger (`local_blocks`).
     pub local_blocks: u64,
-    /// A counter that the administrator raises after each restore of the database from a backup. If it is higher than
-    /// the value recorded in the database, the node discards the vote log there as outdated.
+    /// A counter that the administrator raises after each restore of the external database from a backup. If it is
+    /// higher than the value recorded in the database, the node discards the log of its consensus votes there as
+    /// outdated.
     pub restored: u64,
 }
 

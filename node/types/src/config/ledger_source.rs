@@ -14,7 +14,8 @@ pub struct Available {
     pub in_backups: bool,
 }
 
-/// The origin of a group's ledger. Every source but the disk is verified against the node's checkpoint.
+/// Where a node gets a group's ledger from when the group starts. Every source but the disk is verified against the
+/// node's checkpoint, a block trusted to be on the group's chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LedgerSource {
     /// The node continues with the ledger on its disk.

@@ -25,7 +25,7 @@ pub struct NodeConfig {
     pub groups: GroupPaths,
     /// The files with the node's key and certificates (`[network_security]`).
     pub security: NetworkSecurity,
-    /// The consortium's chain id and cryptographic edition (`[chain]`).
+    /// The consortium's chain id and its choice of standard or Chinese SM cryptography (`[chain]`).
     pub chain: ChainConfig,
     /// The logging settings (`[log]`).
     pub log: LogConfig,
@@ -245,14 +245,14 @@ pub struct NetworkSecurity {
     pub certificate: String,
     /// The name of the file with the consortium's trusted root certificates (`ca_cert`).
     pub chain_certificates: String,
-    /// Whether client certificates issued by other agencies are refused. If `None`, the channel port refuses them and
-    /// the HTTP port does not (ADR 0073).
+    /// Whether client certificates issued by other agencies are refused. If `None`, the port for FISCO's SDKs refuses
+    /// them and the HTTP port does not (ADR 0073).
     pub check_cert_issuer: Option<bool>,
 }
 
 impl NetworkSecurity {
-    /// Returns whether the channel port refuses client certificates issued by other agencies. As in FISCO, it does by
-    /// default.
+    /// Returns whether the port for FISCO's SDKs refuses client certificates issued by other agencies. As in FISCO, it
+    /// does by default.
     pub fn checks_issuer_on_channel(&self) -> bool {
         self.check_cert_issuer.unwrap_or(true)
     }
@@ -263,13 +263,13 @@ impl NetworkSecurity {
         self.check_cert_issuer.unwrap_or(false)
     }
 
-    /// Returns whether the key file has the SM edition's default name. Up to version 2.4, FISCO had a separate program
-    /// for each edition, so only this name shows the edition of such a configuration.
+    /// Returns whether the key file has the default name for Chinese SM cryptography. Up to version 2.4, FISCO had a
+    /// separate program for SM instead of a setting, so only this name shows that such a configuration uses it.
     pub(super) fn names_sm_key(&self) -> bool {
         self.key == IdentityFiles::of(Cryptography::Sm).key
     }
 
-    /// Returns the default settings for an edition, with its usual file names in `conf/`.
+    /// Returns the default settings for standard or SM cryptography, with the usual file names in `conf/`.
     pub fn of(cryptography: Cryptography) -> Self {
         let files = IdentityFiles::of(cryptography);
         Self {
@@ -288,7 +288,7 @@ impl Default for NetworkSecurity {
     }
 }
 
-/// FISCO's names for a node's identity files. In the SM edition each begins with `gm`.
+/// FISCO's names for a node's identity files. With Chinese SM cryptography, each begins with `gm`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IdentityFiles {
     /// The name of the file with the consortium's trusted root certificates.
@@ -302,7 +302,7 @@ pub struct IdentityFiles {
 }
 
 impl IdentityFiles {
-    /// Returns the file names for a cryptographic edition.
+    /// Returns the names of the key and certificate files for standard or SM cryptography.
     pub const fn of(cryptography: Cryptography) -> Self {
         match cryptography {
             Cryptography::Standard => Self {

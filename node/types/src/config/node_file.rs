@@ -115,9 +115,9 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
     })
 }
 
-/// Reads, writes or describes `[chain]` and `[network_security]`, which depend on each other. The edition determines
-/// the default names of the key files. FISCO's older files state no edition, which is then inferred from the key file's
-/// name.
+/// Reads, writes or describes `[chain]` and `[network_security]`, which depend on each other. The choice of standard or
+/// SM cryptography determines the default names of the key files. FISCO's older files do not state that choice, which
+/// is then inferred from the key file's name.
 fn edition(file: &mut FileVisitor<'_>, c: &mut NodeConfig) -> Rows {
     let mut is_sm = (!file.is_read()).then(|| c.chain.cryptography.sm_crypto());
     file.section(&["chain"], |s| {

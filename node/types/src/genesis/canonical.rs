@@ -16,8 +16,8 @@ use super::{
 use crate::permissions::{Grantees, PermissionError, Permissions};
 use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
 
-/// The maximum size of a canonical genesis document in bytes. It has room for the most sealers, seats and accounts
-/// allowed.
+/// The maximum size of a canonical genesis document in bytes. It has room for the most sealers, governance committee
+/// members and accounts allowed.
 pub const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 
 /// The JSON structure of the canonical genesis document. Fields are serialised in declaration order, which must stay

@@ -24,8 +24,9 @@ pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=crate::codec::BLOCK_TRA
 pub(super) const TIMEOUTS: RangeInclusive<u64> = 100..=60_000;
 /// The valid range for the interval between an idle group's empty blocks, in milliseconds.
 pub(super) const HEARTBEATS: RangeInclusive<u64> = 100..=3_600_000;
-/// The valid range for the duration of an Aura step, in milliseconds. With longer steps, skipping two would take over
-/// half the lifetime of a liveness attestation, and the group would count as stalled.
+/// The valid range for the duration of an Aura step (one proposer's time slot), in milliseconds. Nodes regularly attest
+/// on the chain that they are running. With longer steps, two missed ones would take over half the lifetime of such an
+/// attestation, and the group would count as stalled.
 pub(super) const STEPS: RangeInclusive<u64> = 100..=10_000;
 /// The valid range for the gas limit of a transaction. The minimum is that of FISCO's `tx_gas_limit`.
 pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
@@ -33,7 +34,7 @@ pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
 pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_CONTENT_BYTES_MAX as u64;
 /// The valid range for the number of blocks between two state snapshots.
 pub(super) const SNAPSHOT_INTERVALS: RangeInclusive<u64> = 10..=1_000_000;
-/// The valid range for the voting weight of a committee seat.
+/// The valid range for the voting weight of a member of the governance committee.
 pub(super) const WEIGHTS: RangeInclusive<u32> = 1..=1_000_000;
 /// The valid range for the committee's threshold: the percentage of the total weight that votes must exceed
 /// (spec/governance.md 1).

@@ -53,7 +53,7 @@ pub struct Genesis {
     /// The consortium's chain id.
     pub chain_id: u64,
     pub group_id: GroupId,
-    /// The edition: whether the group uses the standard or the SM algorithms.
+    /// Whether the group uses the standard or the Chinese SM cryptographic algorithms.
     pub cryptography: Cryptography,
     /// Time of block 0, milliseconds since 1970.
     pub timestamp_ms: u64,
@@ -133,19 +133,20 @@ pub enum Cryptography {
 }
 
 impl Cryptography {
-    /// Returns whether this is the SM edition, which is the value of `sm_crypto` in `config.ini` and in a genesis.
+    /// Returns whether the Chinese SM algorithms are selected, which is the value of `sm_crypto` in `config.ini` and in
+    /// a genesis.
     pub const fn sm_crypto(self) -> bool {
         matches!(self, Self::Sm)
     }
 
-    /// Returns the edition that a value of the `sm_crypto` setting selects.
+    /// Returns the cryptographic algorithms that the `sm_crypto` setting selects: SM if true, otherwise standard.
     pub const fn of_sm_crypto(sm_crypto: bool) -> Self {
         if sm_crypto { Self::Sm } else { Self::Standard }
     }
 }
 
 impl std::fmt::Display for Cryptography {
-    /// Writes the edition's name as it is spelled in a manifest.
+    /// Writes the name of this set of cryptographic algorithms as it is spelled in a manifest.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Standard => "Standard",
@@ -216,7 +217,7 @@ pub enum StateKind {
 pub enum EvmHash {
     /// Keccak-256, as Ethereum's contracts expect.
     Keccak256,
-    /// SM3, for contracts compiled for FISCO's SM edition.
+    /// SM3, for contracts built with FISCO's compilers for Chinese SM cryptography.
     Sm3,
 }
 
@@ -238,12 +239,12 @@ pub struct Committee {
     pub threshold: u32,
 }
 
-/// One agency's seat in the committee.
+/// One agency's account and voting weight in a group's governance committee.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Seat {
     /// The agency's governance account.
     pub account: Address,
-    /// The weight of its vote.
+    /// The weight of this account's vote in the governance committee.
     pub weight: u32,
 }
 

@@ -1,7 +1,7 @@
-//! Generates private keys, and signs certificates, certificate signing requests and attestations with the keys of one
-//! namespace.
+//! Generates private keys, and signs certificates, certificate signing requests and attestations (statements of public
+//! data for other agencies) with the keys of one namespace.
 //!
-//! Invariant: a signing key stays in memory only for one round of writes, and is stored nowhere but in its Secret.
+//! Invariant: a signing key stays in memory only while one plan is applied, and is stored nowhere but in its Secret.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,8 +26,8 @@ enum SubjectError {
     NoKey(Identity),
 }
 
-/// Signs with the private keys of one namespace. It reads them from their Secrets on demand, and lives for one round of
-/// writes.
+/// Signs with the private keys of one namespace. It reads them from their Secrets on demand, and lives only while one
+/// plan is applied.
 #[derive(Debug)]
 pub(super) struct Signer<'a> {
     writer: &'a Writer,
@@ -120,8 +120,8 @@ impl<'a> Signer<'a> {
         }
     }
 
-    /// Signs the public facts that an agency or the registrar shares with others. Returns the text of the record that
-    /// stores the signatures.
+    /// Signs the public data that an agency or the consortium's root CA shares with other agencies. Returns the text of
+    /// the record that stores the signatures.
     pub(super) async fn attest(&self, order: &AttestationOrder) -> Result<String, WriteError> {
         let what = format!("attest for {}", order.signer);
         let key = self.key(&what, &order.signer).await?;

@@ -34,7 +34,8 @@ pub struct StepFailure {
     pub error: WriteError,
 }
 
-/// Runs the steps of one namespace's plan that create keys, certificates and records.
+/// Runs the steps of one namespace's plan that create keys, certificates, and the ConfigMaps with signed public data or
+/// a genesis.
 #[derive(Debug)]
 pub struct StepExecutor<'a> {
     pub writer: &'a Writer,
@@ -51,8 +52,9 @@ pub struct StepExecutor<'a> {
 }
 
 impl StepExecutor<'_> {
-    /// Runs the steps that create keys, certificates and records, and stops after the first batch in which one fails.
-    /// Steps for files and processes are skipped, because the `lower` module turns them into objects.
+    /// Runs the steps that create keys, certificates, and the ConfigMaps with signed public data or a genesis.
+    /// Consecutive steps of one kind form a batch, and a failure skips all later batches. Steps for files and processes
+    /// are ignored, because the `lower` module turns them into Kubernetes objects.
     ///
     /// Returns the number of successful steps, and the failures.
     pub async fn execute_all(&self, steps: &[Step]) -> (usize, Vec<StepFailure>) {
@@ -154,8 +156,8 @@ impl StepExecutor<'_> {
         self.write_certificate_secret(subject, Some(certificate), request).await
     }
 
-    /// Signs the ordered attestations and stores them in the signer's ConfigMap, in the same form that later
-    /// reconciliations generate.
+    /// Signs the public data in `order` for other agencies, and stores the signatures in the signer's ConfigMap. Later
+    /// reconciliations generate an identical ConfigMap, so they do not rewrite it.
     async fn attest(&self, signer: &Signer<'_>, order: &AttestationOrder) -> Result<(), WriteError> {
         let record = signer.attest(order).await?;
         let Some(child) = self.lowering.attestations(&order.signer, &record) else {
@@ -216,8 +218,9 @@ impl StepExecutor<'_> {
 /// Returns whether the Secret with this identity's private key is created as immutable.
 ///
 /// A key that can be replaced must be mutable: the kubelet never rereads an immutable Secret, so a running pod would
-/// combine the old key with the new certificate. This includes an RPC listener's key, which is regenerated if its
-/// certificate is deleted too. The SDK key's Secret also receives the other files of the SDK's folder (ADR 0072).
+/// combine the old key with the new certificate. This includes an RPC listener's key, which is regenerated if both it
+/// and its certificate are deleted. The Secret with the key of an agency's applications is mutable too, because the
+/// operator adds their SDK's configuration and certificates to it (ADR 0072).
 const fn is_immutable(identity: &Identity) -> bool {
     !identity.kind().is_replaceable() && !matches!(identity, Identity::Listener(_))
 }

@@ -94,8 +94,9 @@ impl MemoryBudget {
         Ok(collected)
     }
 
-    /// Returns the bytes that are available for all copies of genesis documents, which are stored in ConfigMaps. A
-    /// quarter of the budget is reserved for the other contents of ConfigMaps and for objects that are not written yet.
+    /// Returns the bytes of a namespace's memory budget that are available for all copies of genesis documents, which
+    /// are stored in ConfigMaps. Cached objects of other kinds are subtracted. So is a quarter of the budget, for the
+    /// other contents of ConfigMaps and for objects that are not written yet.
     pub(crate) fn genesis_budget(self, cached: &NamespaceObjects) -> usize {
         let others = cached
             .values()
@@ -103,9 +104,9 @@ impl MemoryBudget {
         (self.0 - self.0 / 4).saturating_sub(others.map(|entry| entry.bytes).sum())
     }
 
-    /// Returns whether the manifests still fit into the budget after specs were restored from stored records, such as
-    /// the last accepted spec of an invalid manifest. A tenant can edit those records, and the cache has counted only
-    /// their text.
+    /// Returns whether the manifests still fit into the memory budget after specs were replaced by stored copies, such
+    /// as the last accepted spec of an invalid manifest. The namespace's users can edit those copies, and the cache has
+    /// counted only their text, not the templates and root CA keys that they expand to.
     pub fn covers_restored(self, manifests: &NamespaceManifests) -> bool {
         let consortiums = manifests.consortiums.values();
         template_copies(manifests.objects().map(|(_, it)| it)) <= self.0
@@ -156,8 +157,9 @@ fn manifests(objects: &NamespaceObjects) -> impl Iterator<Item = &dyn Object> {
     })
 }
 
-/// Estimates the bytes of all copies of `spec.template` that these manifests cause. The plan and the key Secrets hold
-/// such copies before any generated object is charged to the budget.
+/// Estimates the memory, in bytes, for copying the manifests' `spec.template` (labels, annotations and scheduling
+/// settings) to every generated object. This needs an early check, because the plan and the key Secrets get such copies
+/// before any generated object is charged to the memory budget.
 fn template_copies<'a>(objects: impl Iterator<Item = &'a dyn Object>) -> usize {
     let mut largest = BTreeMap::new();
     let mut owners = 0;

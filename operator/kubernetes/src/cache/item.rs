@@ -258,8 +258,8 @@ fn restarted_at(metadata: &ObjectMeta) -> Option<String> {
     metadata.annotations.as_ref()?.get(RESTARTED_AT).cloned()
 }
 
-/// The fields of a pod that the operator caches. The container fields describe the node's or agent's container, and
-/// ignore sidecars.
+/// The fields of a pod that the operator caches. The container fields describe the container of the node or bridge
+/// agent (relayer), and ignore sidecars.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ObservedPod {
     /// The labels by which the pod's StatefulSet and Services select it.

@@ -27,11 +27,12 @@ const RESUMED_PERIOD: Duration = Duration::from_secs(60);
 /// The delay between an interruption of a watch and the next full list. It gives a restarting API server time to come
 /// back.
 const RELIST_DELAY: Duration = Duration::from_secs(5);
-/// The delay before the next full list after the cluster-wide watch has stalled. It is short because a tenant can stall
-/// the watch repeatedly, and all namespaces then depend on these lists.
+/// The delay before the next full list after the cluster-wide watch has stalled, which means that it cannot get past an
+/// event. It is short because a tenant can cause stalls repeatedly, and the operator then sees the changes in all
+/// namespaces only through these lists.
 const STALL_DELAY: Duration = Duration::from_millis(200);
-/// The page size of the list that follows a stall of the cluster-wide watch. With the usual size, a tenant's 2,048
-/// small objects would take 100 requests.
+/// The page size of the full list that is made when the cluster-wide watch cannot get past an event. With the usual
+/// size, a tenant's 2,048 small objects would take 100 requests.
 const STALL_PAGE: u32 = 500;
 
 /// The minimum interval between full lists that are triggered on demand. One tenant can trigger them, and each list is
@@ -130,7 +131,7 @@ where
     }
 
     /// Starts a watch at the resource version `version` with the current selectors, without listing first. This watch
-    /// cannot reconnect, so its end is reported as a stall.
+    /// cannot reconnect, so it ends with a `Stalled` error, which triggers a full list.
     fn resume(&self, version: String) -> Events<K> {
         let api = self.api.clone();
         let params = WatchParams {

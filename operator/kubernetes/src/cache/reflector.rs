@@ -86,8 +86,9 @@ struct WatchState {
     list_started: LogicalTime,
     listed: BTreeSet<(String, String)>,
     traffic: Traffic,
-    /// The namespace and name of each object that the previous watch delivered during a list, and that no list has
-    /// confirmed. That watch may have ended just before the object's deletion, so another list is needed.
+    /// The namespace and name of each object that the old watch delivered while a new full list was in progress, and
+    /// that no list has contained since. That watch may have ended just before the object's deletion, so another list
+    /// must check that it still exists.
     unconfirmed: BTreeSet<(String, String)>,
     isolated: BTreeSet<String>,
 }
@@ -194,9 +195,9 @@ impl<K: WatchedResource> Reflector<K> {
         self.scope.as_ref().is_none_or(|only| only == namespace) && !state.isolated.contains(namespace)
     }
 
-    /// Returns the object's namespace if that namespace could hold up a list: the object is large or over the memory
-    /// budget, the namespace sends too much, or the object's name is unusable. An overlong name makes the URL of the
-    /// next page invalid.
+    /// Returns the object's namespace if that namespace could delay the listing of others. That is the case if the
+    /// object is large or over the memory budget, if the namespace causes too much watch traffic, or if the object's
+    /// name is overlong or not ASCII. An overlong name makes the URL of the list's next page invalid.
     fn costly_namespace(&self, state: &WatchState, object: &Unparsed<K>) -> Option<String> {
         object.namespace().filter(|namespace| {
             object.cost() >= LARGE

@@ -185,8 +185,8 @@ impl ObjectCache {
         is_changed
     }
 
-    /// Caches the response to a write. If it contains another client's change to a manifest, it is left to the watch, which then enqueues
-    /// the namespace.
+    /// Caches the API server's response to a write, unless it also contains another client's change to a manifest. That
+    /// change must arrive through the watch, which triggers a reconciliation only for versions that are not cached yet.
     pub fn put_written(&self, namespace: &str, entry: Entry) {
         let known = self.entry(namespace, entry.kind(), &entry.name);
         if known.is_none_or(|known| !entry.is_changed_since(&known)) {

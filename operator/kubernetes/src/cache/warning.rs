@@ -107,8 +107,9 @@ pub(super) fn is_obsolete(objects: &NamespaceObjects, entry: &Entry) -> bool {
     pod.is_some_and(|pod| matches!(&pod.item, Item::Pod(pod) if warning.is_before(pod)))
 }
 
-/// Removes the entries that an earlier version of the Event `entry` left behind, and that nothing else would remove: an
-/// entry under another object's name, or a placeholder for discarded content.
+/// Removes stale cache entries of the same Kubernetes Event as `entry`, which nothing else would remove. An Event is
+/// cached under the name of the object that it is about, so an earlier version may be under another name, or may be a
+/// placeholder for content that exceeded the memory budget.
 pub(super) fn remove_replaced(objects: &mut NamespaceObjects, entry: &Entry) {
     if matches!(entry.item, Item::Warning(..)) {
         objects.retain(|(kind, name), known| {
@@ -119,7 +120,8 @@ pub(super) fn remove_replaced(objects: &mut NamespaceObjects, entry: &Entry) {
     }
 }
 
-/// Returns the cache key of the pod creation warning that the pod `entry` makes obsolete, if there is one.
+/// If `entry` is a pod, returns the cache key of an earlier warning Event which says that this pod could not be
+/// created. Returns `None` if there is no such warning.
 pub(super) fn obsoleted_by(objects: &NamespaceObjects, entry: &Entry) -> Option<(Kind, String)> {
     let Item::Pod(pod) = &entry.item else {
         return None;

@@ -20,7 +20,8 @@ pub enum Deviation {
     /// The object differs only in fields that admission controllers may change. Holds a digest of those fields and
     /// their values.
     Tolerable(B256),
-    /// The object differs in a field on which the quorum, the ledger data or the operator's own records depend.
+    /// The object differs from its desired state in a field that not even an admission controller may change, because
+    /// the quorum, the ledger data or the operator's stored state depends on it.
     Intolerable,
 }
 
@@ -56,18 +57,20 @@ fn is_essential(kind: ChildKind, path: &str) -> bool {
 /// What the write of an object revealed about changes by admission controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// There is no change by admission to accept: the stored object is as desired, or differs in an essential field.
+    /// The write revealed no acceptable change by an admission controller: the stored object is as desired, or differs
+    /// in a field that must never change (`Deviation::Intolerable`).
     AsWritten,
-    /// The stored object differs in a new way, because of either admission or a concurrent edit. A second write will
-    /// show which.
+    /// The stored object differs from the written one, because of either a mutating admission controller or a
+    /// concurrent edit. A second write will show which, since only an admission controller repeats its change.
     Unclear,
-    /// Admission changes the object on every write. Holds the digest of the difference.
+    /// A mutating admission controller changes the object on every write. Holds the digest of the difference.
     Admitted(B256),
 }
 
 impl Effect {
-    /// Determines whether admission changed a written object. `before` is the object before the write, if it existed.
-    /// `results` has the deviation of each response of the write, in order.
+    /// Determines whether a mutating admission controller changed a written object. `before` is the object before the
+    /// write, if it existed. A write can take several requests, and `results` says, in order, how the object differed
+    /// from `child` after each.
     pub fn of(child: &Child, before: Option<&LiveChild>, results: &[Deviation]) -> Self {
         let Some(last @ Deviation::Tolerable(deviation)) = results.last().copied() else {
             return Self::AsWritten;
@@ -86,27 +89,29 @@ impl Effect {
     }
 }
 
-/// The generated objects of a namespace that admission controllers are known to change, each with the digests of its
-/// desired body and of the difference.
+/// The generated objects of a namespace that Kubernetes admission controllers are known to change, each with the
+/// digests of its desired body and of the difference.
 ///
-/// This is kept only in memory. After a restart, the operator learns it again from writes that change nothing.
+/// This is kept only in memory. After a restart, the operator learns it again by rewriting each object and seeing that
+/// the difference remains.
 #[derive(Debug, Default)]
 pub struct Admitted(BTreeMap<(ChildKind, String), (B256, B256)>);
 
 impl Admitted {
-    /// Returns whether admission is not known to change any object.
+    /// Returns whether no object is known to be changed by a Kubernetes admission controller.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Records that admission changes `child`. `deviation` is the digest of the difference.
+    /// Records that a Kubernetes admission controller changes the generated object `child` on every write. `deviation`
+    /// is the digest of the difference.
     pub fn insert(&mut self, child: &Child, deviation: B256) {
         self.0
             .insert((child.kind, child.name.clone()), (digest(&child.body), deviation));
     }
 
-    /// Removes from `writes` the objects that differ from their desired state only by a known admission change. Forgets
-    /// the recorded changes that no longer match.
+    /// Removes from `writes` the objects that differ from their desired state only by a change that a Kubernetes
+    /// admission controller is known to make. Forgets the recorded changes that no longer match.
     pub fn excuse(&mut self, writes: &mut Writes, children: &[Child], live: &LiveChildren) {
         self.0.retain(|at, (body, deviation)| {
             let child = children.iter().find(|child| child.at() == (at.0, at.1.as_str()));

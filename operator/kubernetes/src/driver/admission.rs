@@ -65,8 +65,8 @@ impl DryRuns {
         Self([(node.clone(), run)].into())
     }
 
-    /// Records that the API server refused to delete the node's pod. The record expires like a dry-run result. Until
-    /// then, the node does not block the restarts of other nodes.
+    /// Records that the API server refused to delete the node's pod, by marking the cached dry run of its replacement
+    /// as failed. Until that result expires (`VALIDITY`), a rolling restart moves on to other nodes.
     pub(super) fn record_refused_deletion(&mut self, node: &NodeName, error: &WriteError) {
         if let Some(run) = self.0.get_mut(node) {
             run.refusal = Some(format!(
@@ -76,11 +76,12 @@ impl DryRuns {
         }
     }
 
-    /// Dry-runs, concurrently, the replacement pods that have no valid result. Returns `true` if the caller must take a
-    /// new snapshot, because a refusal has changed or time has passed in a request.
+    /// Submits, concurrently, a dry-run creation of each replacement pod that has no valid cached result. Returns
+    /// `true` if the caller must read the namespace again, because the rejections have changed or because a request was
+    /// sent, which takes time.
     ///
-    /// The age of a result is measured at `started`, the start of the reconciliation, so that a slow webhook is waited
-    /// for once and not in every round.
+    /// The age of a result is measured at `started`, the start of the reconciliation, so that one reconciliation waits
+    /// for a slow admission webhook only once, however often it plans.
     pub(super) async fn refresh(&mut self, writer: &Writer, snapshot: &NamespaceSnapshot, started: Timestamp) -> bool {
         let namespace = snapshot.cached.manifests.namespace.as_str();
         let refused = self.refusals();
@@ -119,11 +120,11 @@ impl DryRuns {
     }
 }
 
-/// Returns the nodes whose replacement pods need a dry run.
+/// Returns the nodes whose replacement pods must be tested with a dry-run creation.
 ///
-/// Normally these are the running nodes that may restart now. After a refusal, they are all nodes that wait for a
-/// restart, since any could be next. A stopped node with an outdated pod or on a drained machine is included too,
-/// because the kubelet can still start its current pod.
+/// Normally these are the running nodes that may restart now. If any node's replacement was `refused`, they are all
+/// nodes that wait for a restart, since any could be next. A stopped node with an outdated pod or on a drained machine
+/// is included too, because its current pod could still start and must not be given up for one that is rejected.
 fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
     let is_stopped =
         |node: &NodeName| Some(snapshot.state.observed.processes.get(node)?.state == ProcessState::Stopped);

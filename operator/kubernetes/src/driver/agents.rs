@@ -1,4 +1,4 @@
-//! Polls the agents of bridges.
+//! Polls the bridge agents (relayers) for their status.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Exchanges bundles (the signed public facts of agencies) with nodes during a poll. Nodes get the stored bundles to
-//! gossip, and return those that their peers have sent.
+//! Exchanges bundles (the signed certificates and addresses of agencies) with nodes during a poll. Nodes get the stored
+//! bundles to gossip, and return those that their peers have sent.
 
 use althing_operator::bundle_gossip::{Exchange, Received};
 use althing_operator::manifest::NamespaceManifests;
@@ -10,8 +10,9 @@ use crate::cache::NamespaceObjects;
 use crate::node_client::exchange_bundles;
 use crate::observe::bundles;
 
-/// Sends the stored bundles of agencies' public facts to `nodes`, and returns the bundles that they have received from
-/// peers. Pass only nodes that have just responded, so that an unresponsive node does not cost a second timeout.
+/// Sends the stored bundles (each agency's signed certificates and addresses) to `nodes`, and returns the bundles that
+/// they have received from peers. Pass only nodes that have just responded, so that an unresponsive node does not cost
+/// a second timeout.
 pub(super) async fn exchange(
     client: NodeClient<'_>,
     manifests: &NamespaceManifests,

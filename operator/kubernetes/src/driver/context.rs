@@ -40,7 +40,7 @@ pub struct Context {
     pub leadership: Leadership,
     /// Recent failures, by namespace.
     pub retry_states: RetryStates,
-    /// The namespaces that other operators have claimed.
+    /// The namespaces that are assigned to other installations of the operator.
     pub foreign: ForeignNamespaces,
 }
 
@@ -93,7 +93,8 @@ impl Context {
     }
 }
 
-/// The namespaces that had another operator's claim when they were last reconciled, each with that operator's namespace.
+/// The namespaces that were assigned to another installation of the operator when they were last reconciled, each with
+/// the namespace in which that operator runs.
 #[derive(Debug, Default)]
 pub struct ForeignNamespaces(Mutex<HashMap<String, String>>);
 

@@ -84,10 +84,10 @@ fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
 }
 
 /// Returns whether a node should receive traffic from a group's Service: it is a member, the group has not halted on
-/// it, and it has caught up.
+/// it, and it has caught up (`GroupStatus::takes_part`).
 ///
-/// A node that already serves (`has_served`) stays even if it lags. Under load every node lags at times, and its
-/// clients would lose their filters.
+/// A node that already serves (`has_served`) stays even if it lags. Under load every node lags at times, and clients
+/// that moved to another node would lose their JSON-RPC filters.
 const fn serves(report: &GroupStatus, has_served: bool) -> bool {
     let is_member = matches!(report.role, Some(GroupRole::Sealer | GroupRole::Observer));
     is_member && report.halted.is_none() && (has_served || report.takes_part())

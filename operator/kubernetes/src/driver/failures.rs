@@ -55,7 +55,8 @@ impl Failures {
         }
     }
 
-    /// Returns the nodes that have a failed write, in this round or still in `backoff`, each with the error message.
+    /// Returns the nodes with a generated object whose write has just failed or still waits for a retry in `backoff`,
+    /// each with the error message.
     pub(super) fn incomplete(&self, backoff: &Backoff) -> BTreeMap<NodeName, String> {
         let mut all = self.clone();
         all.add_unresolved(backoff);

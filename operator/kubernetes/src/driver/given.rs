@@ -15,9 +15,11 @@ use crate::lower::is_given;
 use crate::names::{self, label};
 use crate::observe::child;
 
-/// Finds the named Secrets that are missing or not labelled for their user.
+/// Finds the Secrets that a Node or Bridge names but that are missing, or lack the label that lets that manifest use
+/// them.
 ///
-/// These Secrets are not watched, so each check costs a request. A Secret is therefore checked only until a StatefulSet mounts it.
+/// These Secrets are not watched, so each check costs a request. A Secret is therefore checked only until a StatefulSet
+/// mounts it.
 pub(super) async fn secret_faults(
     writer: &Writer,
     objects: &NamespaceObjects,
@@ -33,7 +35,8 @@ pub(super) async fn secret_faults(
     Ok(faults)
 }
 
-/// Lists the Secrets that the StatefulSet of a node or agent should mount and does not, each with the object that names it.
+/// Lists the user-provided Secrets that the StatefulSet of a node or bridge agent (relayer) should mount and does not,
+/// each with the manifest that names it.
 fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTreeSet<(ObjectRef, GivenSecret)> {
     let mut unmounted = BTreeSet::new();
     let mut add = |user, set: String, secret| {

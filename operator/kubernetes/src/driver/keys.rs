@@ -34,7 +34,8 @@ type Data = BTreeMap<&'static str, String>;
 /// The delay before a failed patch of a key Secret is retried.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Patches the key Secrets whose metadata or public SDK files are out of date. Returns the number of patched Secrets.
+/// Patches the private key Secrets whose metadata is out of date, or whose configuration and certificate files for
+/// client SDKs are. Returns the number of patched Secrets.
 pub(super) async fn patch_metadata(
     reconciliation: &Reconciliation<'_>,
     snapshot: &NamespaceSnapshot,
@@ -73,8 +74,8 @@ pub(super) async fn patch_metadata(
     changed
 }
 
-/// Returns the public files that are missing or out of date in an agency's SDK Secret, encoded in base64. `found` has
-/// the digests of the current files. The private key is never included.
+/// Returns the configuration and certificate files that are missing or out of date in the Secret for an agency's
+/// applications, encoded in base64. `found` has the digests of the current files. The private key is never included.
 fn outdated_sdk_files(lowering: &LoweringContext<'_>, identity: &Identity, found: Option<&SdkDigests>) -> Data {
     let (Identity::Sdk(agency), Some(found)) = (identity, found) else {
         return Data::new();

@@ -77,8 +77,9 @@ async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSna
     }
 }
 
-/// Force-deletes pods that have outlived their deletion grace period, if an external database fences their old process.
-/// The rules for rolling restarts do not apply, because Kubernetes or a user has already decided to delete them.
+/// Force-deletes the pods that have outlived their deletion grace period, for nodes whose ledgers are in an external
+/// database. This is safe because the database locks out the old process once a new one takes over. The rules for
+/// rolling restarts do not apply, because Kubernetes or a user has already decided to delete these pods.
 pub(super) async fn abandon(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let context = reconciliation.context;
     let namespace = reconciliation.namespace.as_str();

@@ -166,8 +166,9 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     context.reports.set(namespace, poll)
 }
 
-/// Queries the nodes of a namespace for their status, chain state, bundles and removal votes. Returns `None` if the
-/// Secrets with the credentials cannot be read.
+/// Queries the nodes of a namespace for their status, their groups' governance state, the agencies' gossiped public
+/// data, and the votes that removed nodes from groups. Returns `None` if the Secrets with the credentials cannot be
+/// read.
 async fn answers(
     context: &Context,
     manifests: &NamespaceManifests,
@@ -265,8 +266,8 @@ fn answer_bytes_max(requests: usize) -> usize {
     (ANSWERS_BYTES / requests.max(1)).min(json::COST_MAX)
 }
 
-/// Returns `address` with its response size limit set to an equal share for each of `groups` groups. One node may be
-/// queried about every group, so the per-node limit would not bound the total.
+/// Returns `address` with its response size limit set to an equal share of the poll's memory (`ANSWERS_BYTES`) for each
+/// of `groups` groups. One node may be queried about every group, so a share for each node would not bound the total.
 fn with_group_share(address: &RpcAddress, groups: usize) -> RpcAddress {
     RpcAddress {
         response_bytes_max: answer_bytes_max(groups),

@@ -36,13 +36,14 @@ const REQUEUE_PAIR: Duration = Duration::from_secs(15);
 /// The requeue delay while a manifest is `Reconciling` or in a crash loop, because such a state can time out without
 /// any watch event.
 const REQUEUE_WAITING: Duration = Duration::from_secs(30);
-/// The requeue delay while a node is starting or waits for a restart, a restart lease is held, or a dry-run result is
-/// cached.
+/// The requeue delay while a node is starting or waits for a restart, a restart lease (on-chain permission to take a
+/// node down) is held, or the dry run of a replacement pod is cached.
 const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
 /// The fixed interval at which a namespace over its memory budget is checked again.
 ///
-/// Reacting to changes would not work: every object of a flood changes the message in the namespace's claim ConfigMap,
-/// and that ConfigMap may itself have been dropped from the cache.
+/// Checking after every change would cause a flood of writes. The error message in the ConfigMap `althing.operator`
+/// counts the namespace's objects, so each new object changes it, and that ConfigMap may itself have been dropped from
+/// the cache.
 const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
 
 /// Reconciles a namespace once. Returns the delay after which the caller should requeue it, or `None` if that is

@@ -1,5 +1,6 @@
 //! Handles namespaces that cannot be planned, because they exceed their memory budget or have not been listed
-//! completely. Evictions are blocked meanwhile, and an exceeded budget is reported in the namespace's claim ConfigMap.
+//! completely. Evictions are blocked meanwhile, and an exceeded budget is reported in the namespace's ConfigMap
+//! `althing.operator`.
 
 use althing_operator::status::ObjectRef;
 use serde_json::json;
@@ -15,7 +16,8 @@ use crate::observe::child;
 
 impl Context {
     /// Reports that a namespace is over its memory budget, and blocks evictions in it. This sets the metric and writes
-    /// `text` into the namespace's claim ConfigMap. The first time, it also logs `text` and publishes an Event.
+    /// `text` into the namespace's ConfigMap `althing.operator`. The first time, it also logs `text` and publishes an
+    /// Event.
     pub(super) async fn refuse(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
         // The claim may be among the dropped objects, so it is read anew.
         let target = Target::of(namespace_claim::KIND);
@@ -48,8 +50,8 @@ impl Context {
             .await
     }
 
-    /// Blocks evictions in a namespace whose objects have not been listed completely, provided that this operator has
-    /// claimed it.
+    /// Blocks pod evictions in a namespace whose objects have not been listed completely, provided that the namespace
+    /// is assigned to this operator.
     pub(super) async fn protect_unlisted(&self, namespace: &str, objects: &NamespaceObjects) -> Result<(), WriteError> {
         // If the wait continues, the missing metrics fire the alert AlthingNamespaceWithoutOperator.
         self.metrics.forget(namespace);
@@ -95,8 +97,9 @@ impl Context {
         }
     }
 
-    /// Clears the over-budget metric of a namespace and the message in its claim ConfigMap. A failure is only logged,
-    /// so that a policy that protects the ConfigMap does not stop certificate renewals.
+    /// Clears the metric, and the message in the ConfigMap `althing.operator`, which report that a namespace is over
+    /// its memory budget. A failure is only logged, so that an admission policy that forbids the write does not stop
+    /// the reconciliation and its certificate renewals.
     pub(super) async fn withdraw_refusal(&self, namespace: &str, objects: &NamespaceObjects) {
         self.metrics.set_over_budget(namespace, false);
         if namespace_claim::watched(objects).is_none_or(|found| found["data"].get(namespace_claim::REFUSAL).is_none()) {

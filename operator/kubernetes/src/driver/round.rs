@@ -51,7 +51,7 @@ fn ends_pod(apply: &Apply) -> bool {
     apply.child.body["spec"]["replicas"] == 0 && apply.differs.iter().any(|field| field == "spec.replicas")
 }
 
-/// The decision whether a generated object is written in the current round.
+/// The decision whether a generated Kubernetes object is written now or postponed.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     Write,
@@ -63,10 +63,10 @@ pub(super) enum Turn {
 /// Tracks the writes of generated objects that are based on one snapshot of a namespace.
 pub(super) struct Round<'a> {
     backoff: &'a mut Backoff,
-    /// The objects written in this round and in earlier rounds of the same reconciliation.
+    /// The Kubernetes objects that the current reconciliation has written so far, in all its plan-and-write rounds.
     written: &'a mut WrittenChildren,
     now: Timestamp,
-    /// The manifests for which this round could not write some generated object.
+    /// The manifests for which some generated object could not be written while applying the current plan.
     incomplete: BTreeSet<ObjectRef>,
     write_count: usize,
 }

@@ -11,7 +11,8 @@ use crate::lower::LiveFacts;
 use crate::observe::CachedManifests;
 use crate::secrets::{KeyLocation, SecretContents};
 
-/// The state of a namespace at one moment and the plan computed from it. It is the input of one round of writes.
+/// The state of a namespace at one moment and the plan computed from it. A reconciliation takes a new snapshot after
+/// each set of writes.
 pub(super) struct NamespaceSnapshot {
     pub(super) objects: NamespaceObjects,
     /// The namespace's manifests as they are in effect. For example, an invalid spec is replaced by the last accepted

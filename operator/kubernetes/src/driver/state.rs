@@ -30,7 +30,7 @@ use crate::secrets::key_locations;
 /// The pause between reconciliations of a namespace that is still being listed, since every listed object would
 /// otherwise trigger one. It is also the retry delay for a failed write.
 const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
-/// The interval for checking whether another operator still claims a namespace.
+/// The interval for checking whether a namespace is still assigned to another installation of the operator.
 const CLAIM_POLL: Duration = Duration::from_secs(30);
 
 /// The state of one reconciliation of a namespace, shared by its rounds of planning and writing.

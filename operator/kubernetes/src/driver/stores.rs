@@ -22,10 +22,12 @@ pub(super) fn on_volume(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     pods.map(|(node, ..)| node).collect()
 }
 
-/// Returns the terminating pods that can safely be replaced while they still run, because an external database fences
-/// the old process. Each comes with its node and the end of its grace period.
+/// Returns the terminating pods that can safely be replaced while they still run, because their ledgers are in an
+/// external database, which locks out the old process once a new one takes over. Each comes with its node and the end
+/// of its grace period.
 ///
-/// A pod that depends on its persistent volume is never included: only its kubelet knows that it has stopped voting.
+/// A pod that depends on its persistent volume is never included: only its kubelet can confirm that it has stopped
+/// casting consensus votes.
 fn leaving(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (NodeName, &Entry, Timestamp)> {
     pods(&snapshot.objects).filter_map(|(node, entry, pod)| {
         let is_fenced_by_store = pod.has_disposable_disk || snapshot.plan.desired.is_stored(&node);

@@ -14,8 +14,8 @@ use crate::metrics::Failure;
 use crate::names;
 use crate::node_client::{RequestError, send};
 
-/// Signs and submits the plan's governance calls, such as votes and lease requests. They are idempotent, and are
-/// submitted again until a poll finds them on the chain.
+/// Signs and submits the plan's governance calls, such as votes and requests for a restart lease (permission to take a
+/// node down). They are idempotent, and are submitted again until a poll finds them on the chain.
 pub(super) async fn cast(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     if snapshot.plan.acts.is_empty() {
         return;

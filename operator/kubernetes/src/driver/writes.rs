@@ -24,8 +24,8 @@ use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
 impl Reconciliation<'_> {
-    /// Performs one round of writes. Returns `None` if anything was written, in which case the caller needs a new
-    /// snapshot. Otherwise returns the desired objects.
+    /// Performs the next writes that the plan in `snapshot` requires. Returns `None` if anything was written, in which
+    /// case the caller must take a new snapshot and plan again. Otherwise returns the desired Kubernetes objects.
     pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Result<Option<Vec<Child>>, WriteError> {
         let live = &snapshot.state.live;
         let open_budgets = open_budgets(snapshot, &self.incomplete);
@@ -59,8 +59,8 @@ impl Reconciliation<'_> {
         Ok((!has_written).then_some(children))
     }
 
-    /// Runs the plan's steps that create keys, certificates, signing requests and records, except those in back-off.
-    /// Returns the number of successful steps.
+    /// Runs the plan's steps that create keys, certificates, signing requests, and the ConfigMaps with signed public
+    /// data or a genesis. Steps in back-off are skipped. Returns the number of successful steps.
     async fn write_steps(&mut self, snapshot: &NamespaceSnapshot, lowering: &LoweringContext<'_>) -> usize {
         // Prune the back-off entries in every round, because a tenant can keep a reconciliation from reaching its end.
         let acts = snapshot.plan.acts.iter().map(BackoffKey::of_act);

@@ -13,7 +13,11 @@ use crate::json;
 pub(super) struct WrittenChildren {
     /// The digest of the last written body of each object, by kind and name.
     bodies: BTreeMap<(ChildKind, String), B256>,
-    /// The digests of the bodies that have already been allowed a second write, which tests for changes by admission.
+    /// The digests of the Kubernetes object bodies that have used up their one extra write.
+    ///
+    /// A reconciliation normally writes the same body only once. If the API server stores something different, one
+    /// repeat is allowed, to tell a mutating admission webhook (the difference returns) from a concurrent edit (it does
+    /// not).
     repeated: BTreeSet<B256>,
 }
 
@@ -23,16 +27,17 @@ impl WrittenChildren {
             .insert((child.kind, child.name.clone()), json::digest(&child.body));
     }
 
-    /// Allows the same body of `child` to be written one more time. The second write shows whether an admission
-    /// controller changes it.
+    /// Exempts `child`, once, from the rule that a reconciliation never writes the same object body twice. If the
+    /// stored object differs in the same way after the second write, a mutating admission controller is changing it.
     pub(super) fn allow_repeat(&mut self, child: &Child) {
         if self.repeated.insert(json::digest(&child.body)) {
             self.take(child);
         }
     }
 
-    /// Removes the record of `child`, and returns whether exactly this body was already written. If so, another client
-    /// has reverted the write. A different body only means that the plan has changed.
+    /// Forgets the last write of the object `child`, and returns whether it had exactly this body. Call this when the
+    /// object needs a write again: `true` then means that another client has reverted it, whereas a different body only
+    /// means that the plan has changed.
     pub(super) fn take(&mut self, child: &Child) -> bool {
         self.bodies.remove(&(child.kind, child.name.clone())) == Some(json::digest(&child.body))
     }

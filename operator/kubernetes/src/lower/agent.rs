@@ -88,8 +88,8 @@ impl AgentContext<'_> {
         labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
     }
 
-    /// Builds the spec of the NetworkPolicy for the agent's pod. If egress is restricted, it assumes port 443 for the
-    /// foreign chain, whose endpoints are in a Secret that the operator does not read.
+    /// Builds the spec of the NetworkPolicy for the pod of a bridge agent (relayer). If egress is restricted, it
+    /// assumes port 443 for the foreign chain, whose endpoints are in a Secret that the operator does not read.
     fn policy(&self) -> Value {
         let ports = BTreeSet::from_iter(self.agent.endpoints_secret.as_ref().map(|_| 443));
         json!({
@@ -100,8 +100,8 @@ impl AgentContext<'_> {
         })
     }
 
-    /// Builds the spec of a NetworkPolicy that lets the agent reach the RPC port of its nodes. Policies are additive,
-    /// so the nodes' own policies need no change.
+    /// Builds the spec of a NetworkPolicy that lets a bridge agent (relayer) reach the RPC port of its nodes. Policies
+    /// are additive, so the nodes' own policies need no change.
     fn policy_of_nodes(&self) -> Value {
         let ports = self.agent.nodes.iter().flat_map(|node| {
             let wanted = self.lowering.manifests.nodes.get(node).map(crate::placement::ports);
@@ -118,8 +118,8 @@ impl AgentContext<'_> {
         })
     }
 
-    /// Builds the spec of the agent's StatefulSet. Unlike for nodes, Kubernetes replaces the pod by itself: an agent
-    /// needs no coordinated restart, because transfers merely wait while it is down.
+    /// Builds the spec of the StatefulSet of a bridge agent (relayer). Unlike for nodes, Kubernetes replaces the pod by
+    /// itself: an agent needs no coordinated restart, because transfers merely wait while it is down.
     fn stateful_set(&self) -> Value {
         let template = &self.builder.template;
         let mut labels = template.labels.clone();
@@ -173,10 +173,11 @@ impl AgentContext<'_> {
         pod
     }
 
-    /// Returns the sources of the projected volume with the agent's configuration, keys and endpoints.
+    /// Returns the sources of the projected volume with the configuration, keys and JSON-RPC endpoints of a bridge
+    /// agent (relayer).
     ///
     /// Only named entries of each Secret are mounted, so a manifest cannot bring another private key into the pod by
-    /// naming its Secret as the endpoints Secret.
+    /// giving that key's Secret as `endpointsSecretName`.
     fn files(&self) -> Vec<Value> {
         let item = |key: &str, path: &str| json!({"key": key, "path": path});
         let own = names::key_secret(&Identity::Agent(self.name.clone()));

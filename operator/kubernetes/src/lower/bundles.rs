@@ -1,5 +1,5 @@
-//! Builds the ConfigMaps that store each agency's gossiped bundle of public facts. The Consortium owns them, because
-//! the agency may have no manifest in this namespace.
+//! Builds the ConfigMaps that store each agency's signed bundle of certificates and addresses, which nodes gossip. The
+//! Consortium owns them, because the agency may have no manifest in this namespace.
 
 use std::collections::BTreeMap;
 

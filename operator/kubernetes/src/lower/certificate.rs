@@ -67,8 +67,8 @@ impl LoweringContext<'_> {
     /// Builds the Secret that holds an identity's certificate, its signing request, or both. The steps that issue or
     /// store a certificate use this function too, so later reconciliations find no difference.
     ///
-    /// Returns `None` if the identity has no such Secret: it is an account or a user-provided chain key, or its
-    /// manifest is gone.
+    /// Returns `None` if the identity has no such Secret: it is a blockchain account or a user-provided root CA key, or
+    /// its manifest is gone.
     pub fn certificate(&self, identity: &Identity, certificate: Option<&str>, request: Option<&str>) -> Option<Child> {
         let name = names::certificate_secret(identity)?;
         let builder = self.builder(&names::owner_of(identity))?;
@@ -94,9 +94,9 @@ impl LoweringContext<'_> {
         Some(secret(&builder, name, retention, data))
     }
 
-    /// Returns the names and contents of the public files that are stored beside an agency's SDK key: the
-    /// configuration, trust anchors and certificate. They let applications mount that Secret as the SDK's folder (ADR
-    /// 0072). Returns `None` until the certificate exists.
+    /// Returns the names and contents of the public files that are stored beside the TLS key of an agency's
+    /// applications: the configuration, trust anchors and certificate. They let applications mount that Secret as their
+    /// client SDK's configuration folder (ADR 0072). Returns `None` until the certificate exists.
     pub fn sdk_files(&self, agency: &AgencyName) -> Option<[(&'static str, String); 3]> {
         let identity = Identity::Sdk(agency.clone());
         let certificate = self.identities.get(&identity)?.certificate.as_deref()?;

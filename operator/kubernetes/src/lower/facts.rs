@@ -46,9 +46,9 @@ pub struct LiveFacts {
 pub struct Volume {
     /// The name of the volume's storage class.
     pub class: Option<String>,
-    /// The size that the claim requests, as a Kubernetes quantity.
+    /// The size that the PersistentVolumeClaim requests, as a Kubernetes quantity.
     pub request: String,
-    /// The volume's actual size as a Kubernetes quantity, or `None` until the claim is bound.
+    /// The volume's actual size as a Kubernetes quantity, or `None` until its PersistentVolumeClaim is bound.
     pub capacity: Option<String>,
 }
 
@@ -111,8 +111,8 @@ fn annotated_image(child: &LiveChild) -> Option<String> {
     text(child, &["metadata", "annotations", annotation::IMAGE]).filter(|image| !image.is_empty())
 }
 
-/// Returns the image that the operator requested when it wrote a StatefulSet's pod template, from the process
-/// annotation.
+/// Returns the image that the operator requested when it wrote a StatefulSet's pod template, as the template's
+/// `althing.dev/process` annotation records it.
 fn requested_image(set: &LiveChild) -> Option<String> {
     let process = text(
         set,

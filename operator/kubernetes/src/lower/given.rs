@@ -1,4 +1,4 @@
-//! Mounts the Secrets that manifests name into the pods of nodes and agents.
+//! Mounts the Secrets that manifests name into the pods of nodes and bridge agents (relayers).
 
 use althing_operator::plan::GivenSecret;
 use k8s_openapi::api::core::v1::{KeyToPath, SecretProjection, VolumeProjection};

@@ -66,9 +66,9 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
     ))
 }
 
-/// Returns the size that a claim should request. This is the manifest's `requested` size if the volume is new or
-/// smaller than that, even if a larger expansion was requested earlier and never happened. Otherwise the current
-/// request is kept, because a volume cannot shrink.
+/// Returns the size that a node's PersistentVolumeClaim should request. This is the manifest's `requested` size if the
+/// volume is new or smaller than that, even if a larger expansion was requested earlier and never happened. Otherwise
+/// the current request is kept, because a volume cannot shrink.
 fn size(requested: &str, live: Option<&Volume>) -> String {
     let Some(live) = live else {
         return requested.to_owned();

@@ -16,8 +16,8 @@ use super::client::{RequestError, parse};
 use crate::json;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// The maximum number of concurrent requests to the agents of one namespace. It limits the memory for responses in
-/// flight; only a few KiB of each are kept afterwards.
+/// The maximum number of concurrent requests to the bridge agents (relayers) of one namespace. It limits the memory for
+/// responses in flight; only a few KiB of each are kept afterwards.
 const CONCURRENCY: usize = 4;
 
 /// The latest status response of each bridge agent in a namespace.
@@ -27,7 +27,7 @@ pub type AgentAnswers = BTreeMap<AgentName, AgentAnswer>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentAnswer {
     pub report: AgentReport,
-    /// Whether the agent missed the last poll, so that the report is from the poll before.
+    /// Whether the bridge agent (relayer) missed the last poll, so that the report is from the poll before.
     is_stale: bool,
 }
 

@@ -178,8 +178,8 @@ pub async fn fetch_removals(
     Ok(rpc::parse_removals(&answer)?)
 }
 
-/// Exchanges bundles of agencies' public facts with a node. `request` comes from
-/// [`althing_operator::bundle_gossip::Exchange`].
+/// Exchanges the agencies' signed bundles of certificates and addresses with a node, which gossips them. `request`
+/// comes from [`althing_operator::bundle_gossip::Exchange`].
 ///
 /// # Errors
 ///

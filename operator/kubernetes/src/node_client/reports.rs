@@ -22,7 +22,8 @@ pub struct PollResult {
     /// The votes that removed this namespace's nodes from each group. They are kept until the Group's status names the
     /// voters.
     pub removals: BTreeMap<GroupName, Removals>,
-    /// The gossiped bundles of public facts that nodes have received and that are not stored in a ConfigMap yet.
+    /// The agencies' signed bundles of certificates and addresses that nodes have received by gossip and that are not
+    /// stored in a ConfigMap yet.
     pub received: althing_operator::bundle_gossip::Received,
     /// The UID of the pod that last responded for each node, in this poll or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
@@ -37,7 +38,8 @@ pub struct PollResult {
 pub enum PollRate {
     /// Every 200 ms, because a pod has just started and its node is not yet known to be in sync.
     Starting,
-    /// Every second, because a vote, a restart lease or a status depends on the next response.
+    /// Nodes are polled every second, because a governance vote, a restart lease (permission to take a node down) or a
+    /// status depends on the next response.
     Waiting,
     /// Every five seconds, because nothing is in progress.
     #[default]

@@ -33,8 +33,8 @@ const PROVEN_AFTER: SignedDuration = SignedDuration::from_mins(5);
 /// Returns the image of each node whose pod has shown that the image works. A node with an earlier image in `kept` must
 /// have been ready for `PROVEN_AFTER`; any other only has to be running.
 ///
-/// The image comes from the pod's process annotation, because a different image in the container is somebody else's
-/// edit.
+/// The image is the one that the operator recorded in the pod's `althing.dev/process` annotation, because somebody else
+/// may have edited the container's image.
 pub fn proven_images(
     objects: &NamespaceObjects,
     kept: &BTreeMap<NodeName, String>,

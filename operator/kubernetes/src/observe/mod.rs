@@ -140,7 +140,7 @@ fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdenti
     found
 }
 
-/// Returns the stored record of the attestations that `signer` has signed, if there is one.
+/// Returns the stored record of the signatures of `signer` over public data for other agencies, if there is one.
 fn attestations(objects: &NamespaceObjects, signer: &Identity) -> Option<String> {
     let object = child(objects, ChildKind::ConfigMap, &names::attestations(signer)?)?;
     let text = object.pointer("/data")?.get(names::ATTESTATIONS_FILE)?.as_str()?;
@@ -158,7 +158,8 @@ fn genesis(objects: &NamespaceObjects) -> BTreeMap<GroupName, String> {
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
 }
 
-/// Returns the text of each agency's gossiped bundle, as stored in its ConfigMap.
+/// Returns the text of each agency's signed bundle of certificates and addresses, which nodes gossip, as stored in its
+/// ConfigMap.
 pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String> {
     let record = |name: &str| {
         let agency = AgencyName::new(name.strip_prefix("agency.")?.strip_suffix(".bundle")?).ok()?;

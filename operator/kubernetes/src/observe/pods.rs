@@ -72,8 +72,9 @@ impl PodObserver<'_> {
         processes.collect()
     }
 
-    /// Returns placeholder settings for a pod whose process annotation is missing or corrupt. They differ from the
-    /// desired settings, so the pod is replaced under the usual rules for restarting a running node.
+    /// Returns placeholder startup settings for a pod whose `althing.dev/process` annotation, which records them, is
+    /// missing or corrupt. They differ from the desired settings, so the pod is replaced under the usual rules for
+    /// restarting a running node.
     fn placeholder_process(&self, node: &NodeName) -> Option<PodProcess> {
         let manifest = self.input.manifests.nodes.get(node)?;
         let key = self.input.contents.keys.get(&Identity::Node(node.clone()))?;
@@ -247,8 +248,8 @@ impl PodObserver<'_> {
         Some(Obstruction { kind, message })
     }
 
-    /// Explains why the replacement pod of a node with a failed write might not start, or returns `None` if the failure
-    /// does not affect it.
+    /// Explains why a node's replacement pod might not start, given that one of the node's Kubernetes objects could not
+    /// be written. Returns `None` if that failure does not affect the pod.
     fn unfit_successor(&self, node: &NodeName, pod: &ObservedPod, incomplete: &IncompleteNode) -> Option<String> {
         if let Some(object) = self.missing_object(node) {
             return Some(format!("its next pod needs {object}, which is missing"));
@@ -281,8 +282,9 @@ impl PodObserver<'_> {
         }
     }
 
-    /// Returns the kind and name of the node's StatefulSet, ConfigMap or certificate Secret, if one is missing. A dry
-    /// run cannot detect this, because it needs the StatefulSet and does not check mounts.
+    /// Returns the kind and name of the node's StatefulSet, ConfigMap or certificate Secret, if one is missing. The
+    /// dry-run creation of a replacement pod cannot detect this, because it needs the StatefulSet's template and does
+    /// not check mounts.
     fn missing_object(&self, node: &NodeName) -> Option<String> {
         let children = [
             (ChildKind::StatefulSet, names::node(node)),
@@ -399,8 +401,8 @@ impl PodObserver<'_> {
 
     /// Returns the reason why a pod is not scheduled, if one is known.
     ///
-    /// A pending claim alone is no evidence, because volumes are often bound only after scheduling. The claim's warning
-    /// Event is used if the scheduler's message is missing or mentions volumes.
+    /// A pending PersistentVolumeClaim alone is no evidence, because volumes are often bound only after scheduling. The
+    /// claim's warning Event is used if the scheduler's message is missing or mentions volumes.
     fn scheduling_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
         let why = pod.unschedulable.as_deref();
         if let Some(why) = why.filter(|why| !mentions_volumes(why) || why.contains("anti-affinity")) {

@@ -12,8 +12,8 @@ use crate::pki::{Profile, Role};
 use crate::plan::Identity;
 use crate::status::ObjectRef;
 
-/// Returns the issuer of the agency's client certificates: the client authority if its certificate `authority` is
-/// given, and otherwise the agency itself, whose certificate is `own`.
+/// Returns the issuer of the agency's client certificates: the separate CA for RPC clients if its certificate
+/// `authority` is given, and otherwise the agency itself, whose certificate is `own`.
 pub(super) fn issuer<'a>(
     agency: &ValidatedAgency,
     own: &'a Certificate,
@@ -32,8 +32,8 @@ pub(super) fn issuer<'a>(
     }
 }
 
-/// Collects evidence that the key of the agency's client authority has existed, so that a lost key is not replaced. The
-/// evidence is its certificate in the Agency's status, and any certificate that it has issued.
+/// Collects evidence that the key of the agency's separate CA for RPC clients has existed, so that a lost key is not
+/// replaced. The evidence is its certificate in the Agency's status, and any certificate that it has issued.
 pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEvidence<NodeId> {
     let recorded = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let recorded = recorded.and_then(|facts| Certificate::read(facts.client_authority.as_deref()?).ok());
@@ -51,8 +51,9 @@ pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEviden
     }
 }
 
-/// Returns the self-signed certificate of the agency's client authority, and orders a new one when needed. A renewal
-/// keeps the key, so clients that trust the previous certificate also accept certificates issued under the new one.
+/// Returns the self-signed certificate of the agency's separate CA for RPC clients, and plans a new one when needed. A
+/// renewal keeps the key, so clients that trust the previous certificate also accept certificates issued under the new
+/// one.
 pub(super) fn authority_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -74,7 +75,7 @@ pub(super) fn authority_certificate(
     certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
-/// Returns the client certificate for the agency's applications or administrators, and orders a new one when needed.
+/// Returns the client certificate for the agency's applications or administrators, and plans a new one when needed.
 pub(super) fn leaf(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,

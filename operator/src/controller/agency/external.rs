@@ -32,8 +32,8 @@ pub(super) struct ExternalForm<'a> {
 /// Verifies an external agency's certificate, or issues one for its admitted signing request, and adds its governance
 /// account to `accounts`.
 ///
-/// The registrar keeps issuing for an admitted request even if the manifest has a certificate, so that renewals appear
-/// in the status for the agency to import.
+/// The registrar (the consortium's root CA) keeps issuing for an admitted request even if the manifest has a
+/// certificate, so that renewals appear in the status for the agency to import.
 pub(super) fn external(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -84,8 +84,8 @@ pub(super) fn external(
     Ok(facts)
 }
 
-/// Builds the facts of an external agency after verifying its attestations. `stated` is the governance account in the
-/// manifest, which must match the one in the certificate if both are present.
+/// Builds the planning result of an agency from another namespace, after verifying its signatures over its public data.
+/// `stated` is the governance account in the manifest, which must match the one in the certificate if both are present.
 fn accepted(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -126,8 +126,8 @@ fn accepted(
     })
 }
 
-/// Verifies all attestations in an Agency's `spec.external`, and that the agency's key has not changed since it was
-/// last accepted.
+/// Verifies all attestations (signatures over public data) in an Agency's `spec.external`, and that the agency's key
+/// has not changed since it was last accepted.
 fn check_attested(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -162,9 +162,9 @@ fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
     Certificate::read(known.certificate.as_deref()?).ok()
 }
 
-/// Returns the last accepted facts of an external agency whose manifest was refused with `hold`. A Git revert or a
-/// swapped account thus removes neither the agency's vote nor its nodes. Fails with `hold` if nothing was accepted
-/// before.
+/// Returns the last accepted data of an agency from another namespace, whose manifest was refused for the reason
+/// `hold`. A Git revert or a swapped account thus removes neither the agency's vote nor its nodes. Fails with `hold` if
+/// nothing was accepted before.
 pub(super) fn in_force(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -194,8 +194,8 @@ pub(super) fn in_force(
     })
 }
 
-/// Returns the certificate issued for an external agency's signing request, and orders it when needed. Waits until
-/// `spec.registrar.admit` lists the request's fingerprint.
+/// Returns the certificate issued for an external agency's signing request, and adds it to the plan when needed. Waits
+/// until `spec.registrar.admit` lists the request's fingerprint.
 fn sign_request(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,

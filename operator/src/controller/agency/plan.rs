@@ -21,7 +21,7 @@ use crate::pki::{Profile, Request, Role, inspect, request};
 use crate::plan::{AttestationOrder, CertificateOrder, Identity, KeyOrder, RequestOrder, Step};
 use crate::status::{ObjectRef, Reason};
 
-/// The keys, signing requests, certificates and attestations that the plan asks the edge to create.
+/// The keys, signing requests, certificates and attestations that the plan asks the operator's I/O layer to create.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Orders {
     pub keys: Vec<KeyOrder>,
@@ -42,8 +42,8 @@ pub struct AgencyFacts {
     pub governance_account: Address,
     /// Whether the agency is local, which means that its private keys are in this namespace.
     pub is_own: bool,
-    /// The certificate of the separate authority for RPC clients. Only local agencies of the SM edition have one
-    /// ([`crate::clients`]).
+    /// The certificate of the separate authority for RPC clients. Only local agencies of the SM (Chinese cryptography)
+    /// edition have one ([`crate::clients`]).
     pub client_authority: Option<Certificate>,
     /// The newest accepted signature of an external agency over its public data. `None` for a local agency.
     pub attestation: Option<Attestation>,
@@ -153,7 +153,7 @@ struct OwnKeys {
     governance_account: Address,
 }
 
-/// Returns the public keys of a local agency, and orders all missing keys in one pass.
+/// Returns the public keys of a local agency, and plans the creation of all missing keys in one pass.
 fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) -> Outcome<OwnKeys> {
     let facts = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let recorded = facts.and_then(|facts| facts.governance_account);
@@ -271,7 +271,7 @@ fn own_certificate(
 }
 
 /// Returns the agency's stored certificate, if it is still trusted and valid. This is the fallback while no new one can
-/// be issued, for example when the issuing chain key is gone and its successor does not sign yet.
+/// be issued, for example when the issuing root CA key is gone and its successor does not sign yet.
 pub(super) fn kept_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -301,8 +301,8 @@ pub(super) fn agency_profile(agency: &ValidatedAgency, account: Address) -> Prof
     }
 }
 
-/// Obtains a local agency's certificate from a registrar in another namespace. Orders a signing request, then verifies
-/// and stores `answer`, the certificate in `spec.certificate`.
+/// Obtains a local agency's certificate from a registrar (the consortium's root CA) in another namespace. Plans the
+/// creation of a signing request, then verifies and stores `answer`, the certificate in `spec.certificate`.
 fn certificate_from_elsewhere(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -377,7 +377,7 @@ fn certificate_from_elsewhere(
 }
 
 /// Returns a reason to keep the still valid certificate `present` instead of switching to `answer`, if `answer` was
-/// issued under another chain certificate that some nodes do not trust yet. Those nodes would refuse this agency's
+/// issued under another root CA certificate that some nodes do not trust yet. Those nodes would refuse this agency's
 /// nodes at their next connection.
 fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, answer: &Certificate) -> Option<Hold> {
     let untrusting = chain.untrusting.as_ref()?;

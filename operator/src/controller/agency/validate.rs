@@ -21,7 +21,8 @@ pub struct ValidatedAgency {
 pub enum AgencyForm {
     /// A local agency, whose private keys are in this namespace.
     Own {
-        /// The certificate in `spec.certificate`, which a registrar in another namespace has issued.
+        /// The certificate in `spec.certificate`, which a registrar (the consortium's root CA) in another namespace has
+        /// issued.
         certificate: Option<Certificate>,
     },
     /// An agency that is managed in another namespace. Only its public data is known here.

@@ -18,7 +18,7 @@ use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
 use crate::sdk;
 use crate::status::{ObjectRef, Reason};
 
-/// The maximum number of nodes per group that a bridge agent uses as RPC endpoints.
+/// The maximum number of nodes per group that a bridge agent (relayer) uses as RPC endpoints.
 const NODES_MAX: usize = 4;
 
 /// The result of planning a bridge whose groups and agencies all exist.
@@ -31,8 +31,8 @@ pub struct BridgeFacts {
     pub own: BTreeMap<AgencyName, OwnSigner>,
 }
 
-/// The planned bridge agent of a local signer, or the reason why it cannot be planned. A failure does not affect other
-/// agents.
+/// The planned bridge agent (relayer) of a local signer, or the reason why it cannot be planned. A failure does not
+/// affect other agents.
 pub type OwnSigner = Outcome<Agent>;
 
 /// The planning results for the groups that a bridge refers to.
@@ -43,7 +43,7 @@ pub struct BridgeDependencies<'a> {
     pub takes_part: &'a dyn Fn(&NodeName, &GroupName) -> bool,
 }
 
-/// Lists the local agents in a Bridge's `status.signers`, each with the unparsed text of its account.
+/// Lists the local agents (relayers) in a Bridge's `status.signers`, each with the unparsed text of its account.
 pub fn recorded_agents<'a>(
     bridge: &'a BridgeName,
     signers: &'a [BridgeSignerStatus],
@@ -57,7 +57,7 @@ pub fn recorded_agents<'a>(
     })
 }
 
-/// Plans the agents of one bridge, and adds their missing keys to `orders`.
+/// Plans the agents (relayers) of one bridge, and adds their missing keys to `orders`.
 ///
 /// # Errors
 ///
@@ -130,8 +130,8 @@ pub fn plan(
 }
 
 impl BridgeFacts {
-    /// Returns why no agent of the bridge can run yet: a signer's account is unknown, or the contracts are not
-    /// deployed. Returns `None` if neither applies.
+    /// Returns why no agent (relayer) of the bridge can run yet: a signer's account is unknown, or the contracts are
+    /// not deployed. Returns `None` if neither applies.
     pub fn lack(&self) -> Option<Hold> {
         lack(&self.bridge, &self.accounts)
     }
@@ -218,8 +218,8 @@ fn signers(
     Ok(leaving.chain(bridge.signers.clone()).collect())
 }
 
-/// Returns the account of a local bridge agent, and orders its key if it is new. `given` is the account in the spec,
-/// and `recorded` the one in the status.
+/// Returns the account of a local bridge agent (relayer), and plans the generation of its key if it is new. `given` is
+/// the account in the spec, and `recorded` the one in the status.
 ///
 /// The outer error means that the spec contradicts the key. The inner error means that the key is unavailable.
 fn own_account(
@@ -265,7 +265,7 @@ fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
     Ok(())
 }
 
-/// The inputs from which the configuration of each agent of one bridge is built.
+/// The inputs from which the configuration of each agent (relayer) of one bridge is built.
 struct Planner<'a> {
     ctx: &'a Context<'a>,
     known: &'a BridgeDependencies<'a>,
@@ -333,7 +333,8 @@ impl Planner<'_> {
         })
     }
 
-    /// Returns the RPC endpoints through which an agency's bridge agent reads `group`, and adds their nodes to `asked`.
+    /// Returns the RPC endpoints through which an agency's bridge agent (relayer) reads `group`, and adds their nodes
+    /// to `asked`.
     ///
     /// Only the agency's own nodes are used. An agent that trusted another agency's node would in effect give that
     /// agency a second signature.

@@ -22,24 +22,24 @@ use crate::status::{ObjectRef, Reason};
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChainFacts {
     pub consortium: ValidatedConsortium,
-    /// The chain certificate under which agency certificates are currently issued.
+    /// The root CA certificate under which agency certificates are currently issued.
     pub issuing: Certificate,
-    /// All trusted chain certificates, without duplicates and with the issuing one first.
+    /// All trusted root CA certificates, without duplicates and with the issuing one first.
     pub trusted: Vec<Certificate>,
-    /// The local key that signs agency certificates, if any. Also `None` in the registrar's namespace while the signing certificate belongs
-    /// to a key that a user has already replaced.
+    /// The root CA key that signs agency certificates. `None` if the key is in another namespace, or if a user has
+    /// replaced it while the old key's certificate is still the issuing one.
     pub issuer: Option<Identity>,
-    /// Human-readable reasons why the rollover of the chain certificate is waiting.
+    /// Human-readable reasons why the rollover of the root CA certificate is waiting.
     pub waiting: Vec<String>,
-    /// A description of the nodes that do not yet trust all chain certificates. It is set only during a rollover, and
-    /// only outside the registrar's namespace.
+    /// A description of the nodes that do not yet trust all root CA certificates. It is set only during a rollover, and
+    /// only outside the namespace that runs the root CA.
     pub untrusting: Option<String>,
-    /// The reason why the chain key is unusable, if it is. This stops only the issuing of agency certificates (ADR
+    /// The reason why the root CA key is unusable, if it is. This stops only the issuing of agency certificates (ADR
     /// 0092).
     pub held: Option<Hold>,
 }
 
-/// Plans a consortium's chain keys and certificates, and adds the missing ones to `keys` and `certificates`.
+/// Plans a consortium's root CA keys and certificates, and adds the missing ones to `keys` and `certificates`.
 ///
 /// # Errors
 ///
@@ -97,8 +97,8 @@ pub fn plan(
     })
 }
 
-/// Returns each chain key that `spec.registrar` names, in the spec's order, with its certificate or the reason why it
-/// has none. Orders missing managed keys and certificates.
+/// Returns each root CA key that `spec.registrar` names, in the spec's order, with its certificate or the reason why it
+/// has none. Plans the creation of missing managed keys and certificates.
 fn own_certificates(
     ctx: &Context<'_>,
     consortium: &ValidatedConsortium,
@@ -126,7 +126,7 @@ fn own_certificates(
     }
 }
 
-/// Returns the chain certificates that were last stored as trusted, with the issuing one first. They are read from
+/// Returns the root CA certificates that were last stored as trusted, with the issuing one first. They are read from
 /// Secrets, because write access to a status must not be enough to add trust.
 fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let agencies = ctx.manifests.agencies.iter();
@@ -140,8 +140,9 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
         .collect()
 }
 
-/// Returns whether `hold` is caused by a chain key Secret that used to work, and not by an edit of `spec.registrar`. An
-/// edit that names an unusable Secret is refused as a whole (ADR 0032).
+/// Returns whether `hold`, the reason why the root CA key is unusable, comes from a Secret that used to work and not
+/// from an edit of `spec.registrar`. An edit that names an unusable Secret is refused instead, and the previous spec
+/// still applies (ADR 0032).
 fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, hold: &Hold) -> bool {
     let place = |spec: &ConsortiumSpec| spec.registrar.clone().map(|it| (it.managed, it.secret_name));
     let accepted = ctx
@@ -186,8 +187,8 @@ fn managed(
     certificate::ensure(ctx, &desired, certificates)
 }
 
-/// Returns the earlier chain certificates that nodes may still depend on: those of managed keys that were removed from
-/// the spec, or those that were last trusted if a user provides the key.
+/// Returns the earlier root CA certificates that nodes may still depend on: those of managed keys that were removed
+/// from the spec, or those that were last trusted if a user provides the key.
 fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let Some(RegistrarMode::Managed { keys, .. }) = &consortium.registrar else {
         return match consortium.registrar {
@@ -201,7 +202,7 @@ fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificat
     older.filter_map(read).collect()
 }
 
-/// Returns the stored certificates of all chain keys of the consortium, except that of `but`.
+/// Returns the stored certificates of all root CA keys of the consortium, except that of `but`.
 fn chain_certificates(ctx: &Context<'_>, consortium: &ValidatedConsortium, but: &Identity) -> Vec<Certificate> {
     let is_chain = |identity: &Identity| matches!(identity, Identity::ChainCa(_));
     // `ChainCa` sorts before all other identities.
@@ -248,8 +249,8 @@ fn chain_key(
     key::identity(ctx, identity, Ok(consortium.cryptography), &evidence, keys)
 }
 
-/// Returns the chain certificate from a Secret that the user provides, after checking that it is a CA certificate of
-/// the right edition and matches the Secret's key.
+/// Returns the root CA certificate from a Secret that the user provides, after checking that it is a CA certificate of
+/// the right cryptographic edition and matches the Secret's key.
 fn provided(
     ctx: &Context<'_>,
     consortium: &ValidatedConsortium,

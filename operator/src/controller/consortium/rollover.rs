@@ -31,21 +31,21 @@ use crate::pki::{inspect, trust_hash};
 use crate::plan::{Identity, ProcessState};
 use crate::status::{ObjectRef, Reason};
 
-/// The maximum number of replaced chain certificates that stay trusted. It is one less than the maximum length of
+/// The maximum number of replaced root CA certificates that stay trusted. It is one less than the maximum length of
 /// `spec.registrar.managed.keys`.
 const FORMER_MAX: usize = 7;
 
-/// The chain certificates that a consortium's nodes should trust now, and what their replacement is waiting for.
+/// The root CA certificates that a consortium's nodes should trust now, and what their replacement is waiting for.
 #[derive(Debug)]
 pub(super) struct Rollover {
-    /// All trusted chain certificates, without duplicates and with the issuing one first.
+    /// All trusted root CA certificates, without duplicates and with the issuing one first.
     pub(super) trusted: Vec<Certificate>,
-    /// Human-readable reasons why the rollover of the chain certificate is waiting.
+    /// Human-readable reasons why the rollover of the root CA certificate is waiting.
     pub(super) waiting: Vec<String>,
     pub(super) untrusting: Option<String>,
 }
 
-/// Decides which chain certificates are trusted and which one issues.
+/// Decides which root CA certificates are trusted and which one issues.
 ///
 /// `own` has the registrar's certificates in the order of their keys. `former` has those of keys that are no longer in
 /// the spec. A former certificate stays trusted while a node may depend on it, and is not trusted again once the nodes
@@ -81,7 +81,7 @@ pub(super) fn rollover(
     })
 }
 
-/// Returns the chain certificate that should issue once the rollover is complete: the one that `spec.trust.issuing`
+/// Returns the root CA certificate that should issue once the rollover is complete: the one that `spec.trust.issuing`
 /// names, otherwise the registrar's newest, otherwise the only trusted one.
 fn desired_issuer(
     consortium: &ValidatedConsortium,
@@ -143,8 +143,8 @@ fn listed(all: &[String]) -> String {
     }
 }
 
-/// The agencies and nodes whose reports a rollover of the chain certificate waits for. Revoked and waived agencies are
-/// excluded.
+/// The agencies and nodes whose reports a rollover of the root CA certificate waits for. Revoked and waived agencies
+/// are excluded.
 struct Members<'a> {
     agencies: BTreeMap<AgencyName, Member<'a>>,
     /// The certificates that each running local node reports to trust and present. `None` for a node that does not
@@ -157,8 +157,8 @@ struct Members<'a> {
 struct Member<'a> {
     /// The agency's certificate, if it is known.
     certificate: Option<Certificate>,
-    /// The certificates that the agency's nodes trust and present according to its signed bundle. This is used for
-    /// nodes that are not connected to a local node.
+    /// The certificates that the agency's nodes trust and present according to its signed bundle of public data. This
+    /// is used for nodes that are not connected to a local node.
     stated: Option<CertificateStatus>,
     /// The agency's nodes that are running in this namespace.
     running: Vec<&'a NodeName>,
@@ -167,8 +167,9 @@ struct Member<'a> {
 }
 
 impl<'a> Members<'a> {
-    /// Collects the consortium's agencies and nodes with their certificate reports. `chains` has all chain certificates
-    /// that are or were trusted. An agency's bundle is ignored unless one of them issued its certificate.
+    /// Collects the consortium's agencies and nodes with their certificate reports. `chains` has all root CA
+    /// certificates that are or were trusted. An agency's bundle of public data is ignored unless one of them issued
+    /// its certificate.
     fn of(ctx: &Context<'a>, consortium: &ValidatedConsortium, chains: &[Certificate]) -> Self {
         let tls = |node: &NodeName| ctx.observed.tls.get(node);
         let mut all = Self {
@@ -225,7 +226,7 @@ impl<'a> Members<'a> {
     }
 
     /// Returns whether all running local nodes trust exactly `wanted`. If none runs, one external agency's report is
-    /// enough. In that case the former chain certificates have been dropped, and must not be trusted again.
+    /// enough. In that case the former root CA certificates have been dropped, and must not be trusted again.
     fn all_trust_only(&self, wanted: &[Certificate]) -> bool {
         let hash = hash_of(wanted);
         let has_hash = |report: &Option<CertificateStatus>| report.is_some_and(|report| report.trust == hash);
@@ -237,7 +238,7 @@ impl<'a> Members<'a> {
     }
 
     /// Returns which certificates an external node trusts and presents. A report that a local node received directly
-    /// takes precedence over the agency's bundle.
+    /// takes precedence over the agency's bundle of public data.
     fn report(&self, member: &Member<'_>, id: &NodeId) -> Option<CertificateStatus> {
         self.peer_reports.get(id).copied().or(member.stated)
     }
@@ -294,7 +295,7 @@ impl<'a> Members<'a> {
         (last.clone(), Some(text))
     }
 
-    /// Describes each node that has not reported trusting exactly the given chain certificates.
+    /// Describes each node that has not reported trusting exactly the given root CA certificates.
     fn untrusting(&self, trusted: &[Certificate]) -> Vec<String> {
         let hash = hash_of(trusted);
         let own = self.own.iter().filter_map(|(node, report)| match report {
@@ -313,7 +314,7 @@ impl<'a> Members<'a> {
         own.chain(external_nodes).collect()
     }
 
-    /// Describes everything that may still depend on an old chain certificate: agencies without a certificate issued
+    /// Describes everything that may still depend on an old root CA certificate: agencies without a certificate issued
     /// under `wanted`, and nodes that do not present their agency's current certificate.
     fn not_migrated(&self, wanted: &[Certificate]) -> Vec<String> {
         let with_nodes = self.agencies.iter().filter(|(_, member)| member.has_nodes());
@@ -375,7 +376,7 @@ impl<'a> Members<'a> {
         }
     }
 
-    /// Finds the trusted chain certificate that has been issuing so far. Uses the fingerprint in the Consortium's
+    /// Finds the trusted root CA certificate that has been issuing so far. Uses the fingerprint in the Consortium's
     /// status, or else the issuer of an agency's certificate.
     fn last_issuer<'c>(
         &self,

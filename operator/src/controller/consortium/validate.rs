@@ -15,12 +15,12 @@ use crate::name::{AgencyName, ChainKeyName, ConsortiumName};
 use crate::pki::signature;
 use crate::plan::Identity;
 
-/// The minimum and maximum lifetime of a chain certificate that the operator issues.
+/// The minimum and maximum lifetime of a root CA certificate that the operator issues.
 const VALIDITY: (SignedDuration, SignedDuration) = (
     SignedDuration::from_hours(24),
     SignedDuration::from_hours(100 * 365 * 24),
 );
-/// The domain separation tag for the registrar's signature over a revocation list.
+/// The domain separation tag for the root CA's signature over a revocation list.
 const REVOCATIONS_TAG: &[u8] = b"althing/revocations/v1";
 
 /// A Consortium whose spec has been parsed and validated.
@@ -32,35 +32,35 @@ pub struct ValidatedConsortium {
     pub cryptography: Cryptography,
     /// How the chain key (root key) is managed, or `None` if it is in another namespace.
     pub registrar: Option<RegistrarMode>,
-    /// The external agencies to which the registrar issues certificates, each with the fingerprint of its approved
-    /// signing request.
+    /// The external agencies to which the registrar (the consortium's root CA) issues certificates, each with the
+    /// fingerprint of its approved signing request.
     pub admitted: BTreeMap<AgencyName, String>,
-    /// The chain certificates in `spec.trust.certificates`, in the same order.
+    /// The root CA certificates in `spec.trust.certificates`, in the same order.
     pub trusted: Vec<Certificate>,
-    /// The fingerprint of the chain certificate that should issue agency certificates (`spec.trust.issuing`).
+    /// The fingerprint of the root CA certificate that should issue agency certificates (`spec.trust.issuing`).
     pub issuing: Option<String>,
-    /// The agencies that a rollover of the chain certificate does not wait for, each with the time at which its waiver
-    /// expires.
+    /// The agencies that a rollover of the root CA certificate does not wait for, each with the time at which its
+    /// waiver expires.
     pub waivers: BTreeMap<AgencyName, Timestamp>,
     pub revocations: RevocationList,
     /// Whether revoked sealers are disconnected at once, without waiting for a vote to remove them from their groups.
     pub revokes_by_force: bool,
 }
 
-/// How the chain key is managed.
+/// How the root CA key is managed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegistrarMode {
-    /// The operator generates each chain key once, and issues its certificate.
+    /// The operator generates each root CA key once, and issues its certificate.
     Managed {
-        /// The lifetime of each chain certificate.
+        /// The lifetime of each root CA certificate.
         validity: SignedDuration,
-        /// The numbers that identify the chain keys, in ascending order. Adding a number starts a rollover to a new
+        /// The numbers that identify the root CA keys, in ascending order. Adding a number starts a rollover to a new
         /// key.
         keys: Vec<u16>,
     },
-    /// The user provides the chain key and its certificate in a Secret.
+    /// The user provides the root CA key and its certificate in a Secret.
     Provided {
-        /// The name of the Secret with the chain key (`tls.key`) and its certificate (`tls.crt`).
+        /// The name of the Secret with the root CA key (`tls.key`) and its certificate (`tls.crt`).
         secret_name: String,
     },
 }
@@ -156,15 +156,15 @@ fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcom
     }
 }
 
-/// Returns the chain key numbers in `spec.registrar.managed.keys`. Skips values outside 1 to 999, which the schema also
-/// refuses.
+/// Returns the root CA key numbers in `spec.registrar.managed.keys`. Skips values outside 1 to 999, which the schema
+/// also refuses.
 fn key_numbers(managed: &ManagedRegistrar) -> Vec<u16> {
     let numbers = managed.keys.iter().filter_map(|key| u16::try_from(*key).ok());
     numbers.filter(|number| (1..=999).contains(number)).collect()
 }
 
-/// Returns the identities of the chain keys that `spec.registrar` currently names. The list is empty outside the
-/// registrar's namespace.
+/// Returns the identities of the root CA keys that `spec.registrar` currently names. The list is empty outside the
+/// namespace that runs the root CA.
 pub fn chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<Identity> {
     let key = |number| Identity::ChainCa(ChainKeyName::new(name.clone(), number));
     match registrar {
@@ -176,7 +176,7 @@ pub fn chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<I
     }
 }
 
-/// Returns the identities of all chain keys from number 1 to the newest in `spec.registrar`. Keys that were removed
+/// Returns the identities of all root CA keys from number 1 to the newest in `spec.registrar`. Keys that were removed
 /// from the spec are included, because they are never deleted and their certificates may still be trusted.
 pub fn known_chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<Identity> {
     let newest = chain_keys(name, registrar).pop();
@@ -221,8 +221,8 @@ fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
     }
 }
 
-/// Parses a revocation list and verifies that one of the `trusted` chain keys has signed it. No signature is needed in
-/// the registrar's namespace, where `is_own` is true.
+/// Parses a revocation list and verifies that one of the `trusted` root CA keys has signed it. No signature is needed
+/// in the namespace that runs the root CA, where `is_own` is true.
 fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) -> Outcome<RevocationList> {
     // Each name is written into every node's config.ini.
     if let Some(name) = list.agencies.iter().find(|name| !is_plain_value(name)) {
@@ -266,8 +266,8 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
     }
 }
 
-/// Encodes a revocation list as the bytes that the registrar signs: a tag, the sequence number, the `force` flag, and
-/// the sorted entries with length prefixes.
+/// Encodes a revocation list as the bytes that the registrar (the consortium's root CA) signs: a tag, the sequence
+/// number, the `force` flag, and the sorted entries with length prefixes.
 pub fn revocations_message(given: &Revocations, list: &RevocationList) -> Vec<u8> {
     let node_ids = list.node_ids.iter().map(ToString::to_string);
     let groups: [Vec<String>; 3] = [

@@ -42,9 +42,9 @@ pub struct GroupFacts {
     /// Messages about `Free` entries of `spec.agreed.members` that are ignored because their Node was deleted.
     pub gone: Vec<String>,
     /// The reason why nodes must not start the group yet: other agencies have not confirmed the genesis, or disagree
-    /// about the checkpoint.
+    /// about the checkpoint (trusted block).
     pub unconfirmed: Option<Obstacle>,
-    /// The checkpoint that a person has set in `spec.local.checkpoint`.
+    /// The checkpoint (trusted block) that a person has set in `spec.local.checkpoint`.
     pub pinned_checkpoint: Option<CheckpointFile>,
 }
 
@@ -144,8 +144,9 @@ fn pinned_checkpoint(
         .transpose()
 }
 
-/// Describes an edit of the sealers in a manifest that cannot be rendered. An unknown name alone proves no edit, because it may be that of
-/// a founder whose Node was deleted.
+/// Describes how the manifest's genesis sealers differ from the recorded genesis: a recorded sealer is missing, or the
+/// counts differ. This is used when no genesis can be built from the manifest for a full comparison. A name without a
+/// Node is not a difference, because that Node may have been deleted since.
 fn sealer_difference(
     group: &ValidatedGroup,
     record: &GenesisDocument,

@@ -33,7 +33,8 @@ pub struct OwnNode {
     pub certificate: Certificate,
     /// The certificate of the agency that issued the node's certificate.
     pub agency_certificate: Certificate,
-    /// The separate certificates for the RPC port, which only the SM edition needs ([`crate::clients`]).
+    /// The separate certificates for the RPC port, which only the SM (Chinese cryptography) edition needs
+    /// ([`crate::clients`]).
     pub listener: Option<Listener>,
     /// The TLS certificate for FISCO SDKs that support only secp256k1.
     pub channel: Certificate,
@@ -46,8 +47,8 @@ pub struct OwnNode {
     pub secrets: Vec<GivenSecret>,
 }
 
-/// The TLS certificates of a node's RPC port in the SM edition, where clients cannot use the certificate that peers
-/// see.
+/// The TLS certificates of a node's RPC port in the SM (Chinese cryptography) edition, where clients cannot use the
+/// certificate that peers see.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
     pub certificate: Certificate,
@@ -55,7 +56,8 @@ pub struct Listener {
     pub authority: Certificate,
 }
 
-/// Returns a node's nodeID, and orders the key of a new local node. Fails with a `Hold` while the key is unavailable.
+/// Returns a node's nodeID, and plans the generation of the key of a new local node. Fails with a `Hold` while the key
+/// is unavailable.
 ///
 /// This is separate from `plan`, because a genesis needs only the nodeID and does not wait for certificates.
 pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) -> Outcome<NodeId> {
@@ -201,7 +203,7 @@ pub fn plan(
     })))
 }
 
-/// Returns the Secrets that a Node names, or a hold if the edge has found that one of them cannot be used.
+/// Returns the Secrets that a Node names. Fails if one of them was observed to be unusable.
 fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<GivenSecret>> {
     let object = ctx.manifests.nodes.get(node);
     let secrets = object.map_or_else(Vec::new, |it| GivenSecret::of_node(&it.spec, is_in_container));
@@ -220,7 +222,7 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
     Ok(secrets)
 }
 
-/// Returns one of a node's TLS certificates, valid for all its DNS names, and orders a new one when needed.
+/// Returns one of a node's TLS certificates, valid for all its DNS names, and plans a new one when needed.
 fn leaf(
     ctx: &Context<'_>,
     agency: &AgencyFacts,

@@ -19,24 +19,24 @@ use crate::pki::inspect;
 use crate::plan::{Identity, PublicKey};
 use crate::status::Obstacle;
 
-/// The maximum number of bundles that are kept from agencies without a manifest, for users to approve. Those with the
-/// newest certificates are preferred.
+/// The maximum number of agencies without a manifest whose gossiped public data is kept, for users to approve. Those
+/// with the newest certificates are preferred.
 const UNKNOWN_MAX: usize = 8;
 
-/// The result of verifying the bundles that local nodes have received by gossip.
+/// The result of verifying the bundles of public agency data that local nodes have received by gossip.
 #[derive(Debug, Default)]
 pub(crate) struct Arrivals {
     /// The bundle data to store for each agency, including data that is unchanged.
     pub(crate) records: BTreeMap<AgencyName, Record>,
-    /// For each declared agency whose newest received bundle was refused, the reason.
+    /// For each declared agency whose newest received bundle of public data was refused, the reason.
     pub(crate) refusals: BTreeMap<AgencyName, String>,
-    /// Bundles of local agencies that came back from peers and are not stored here. After a restore, their sequence
-    /// numbers are ahead of the local ones.
+    /// Local agencies' signed bundles of public data that came back from peers and are not stored here. After a backup
+    /// is restored, their sequence numbers may be ahead of the local ones.
     pub(crate) echoes: Vec<(SignedBundle, Contents)>,
 }
 
 impl Arrivals {
-    /// Adds the bundles that local agencies have signed to the records to be stored.
+    /// Adds the bundles of public agency data that local agencies have signed to the records to be stored.
     pub(crate) fn keep_own(&mut self, outcomes: &Outcomes, signed: &BTreeMap<AgencyName, SignedBundle>) {
         for agency in outcomes.agencies.values().flatten() {
             if let Some(bundle) = signed.get(&agency.name) {
@@ -119,7 +119,7 @@ fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
     }
 }
 
-/// Why a received bundle is not stored.
+/// Why a received bundle of public agency data is not stored.
 #[derive(Debug, thiserror::Error)]
 enum Rejection {
     #[error(transparent)]
@@ -218,8 +218,8 @@ impl Arrival<'_> {
         Ok(())
     }
 
-    /// Verifies the contents of a bundle. They must claim no account or Node of another agency, and every attestation
-    /// must be valid and no older than in `before`, the previous bundle.
+    /// Verifies the contents of a bundle of public agency data. They must claim no account or Node of another agency,
+    /// and every attestation must be valid and no older than in `before`, the previous bundle.
     fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
         let name = self.name.as_str();
         let facts = &contents.facts;
@@ -270,7 +270,7 @@ impl Arrival<'_> {
     }
 }
 
-/// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted chain
+/// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted root CA
 /// certificates.
 fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
     let facts = &certificate.facts;
@@ -304,8 +304,8 @@ fn bound_unknown(ctx: &Context<'_>, records: &mut BTreeMap<AgencyName, Record>) 
     }
 }
 
-/// Finds renewed certificates of local agencies in the stored bundles, and adds them to `records`. Any agency's bundle
-/// may deliver one, because the chain key's signature authenticates it.
+/// Finds renewed certificates of local agencies in the stored bundles of public data, and adds them to `records`. Any
+/// agency's bundle may deliver one, because the root CA key's signature authenticates it.
 fn keep_renewals(ctx: &Context<'_>, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) {
     let agencies = &ctx.manifests.agencies;
     if agencies.values().all(|it| it.spec.certificate.is_none()) {

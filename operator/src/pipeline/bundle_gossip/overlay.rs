@@ -16,7 +16,7 @@ use crate::pki::inspect;
 use crate::plan::{Identity, Observed};
 use crate::status::ObjectRef;
 
-/// A summary of how gossiped bundles changed the manifests, for the objects' statuses.
+/// A summary of how gossiped bundles of public agency data changed the manifests, for the objects' statuses.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Overlaid {
     /// The objects whose manifest was updated with newer gossiped data.
@@ -25,8 +25,8 @@ pub(crate) struct Overlaid {
     pub(crate) refusals: BTreeMap<ObjectRef, String>,
 }
 
-/// Returns the manifests updated with newer data from the stored bundles, and a summary of the changes. The manifests
-/// are copied only if something changes.
+/// Returns the manifests updated with newer data from the stored bundles of public agency data, and a summary of the
+/// changes. The manifests are copied only if something changes.
 pub(crate) fn overlay<'a>(
     written: &'a NamespaceManifests,
     observed: &Observed,
@@ -151,8 +151,8 @@ fn sequence(attestation: Option<&Attestation>) -> i64 {
     attestation.map_or(0, |it| it.sequence)
 }
 
-/// Merges an agency's data from its manifest and from a stored bundle. For each separately signed part, the higher
-/// sequence number wins. The manifest wins a tie, because only it has genesis documents.
+/// Merges an agency's data from its manifest and from a stored bundle of public data. For each separately signed part,
+/// the higher sequence number wins. The manifest wins a tie, because only it has genesis documents.
 fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
     let mut genesis = newest(&written.genesis, &stored.genesis, |it| {
         (&it.group, it.attestation.sequence)

@@ -14,19 +14,20 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{File, FileContent, FileDigest, FileRef};
 use crate::status::ObjectRef;
 
-/// The suffix of the file that preserves a node's previous checkpoint, until the agency has been in sync with the one
-/// that a user set in its place.
+/// The suffix of the file that preserves a node's previous checkpoint (trusted block), until the agency has been in
+/// sync with the one that a user set in its place.
 const FORMER: &str = "-former";
 
 /// Where a node's trusted checkpoint came from, as recorded in `group.N.checkpoint-origin`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
-    /// A user set the checkpoint in `spec.local.checkpoint`, and no node of the agency has been in sync with it yet.
+    /// A user set the checkpoint (trusted block) in `spec.local.checkpoint`, and no node of the agency has been in sync
+    /// with it yet.
     Person,
     PersonConfirmed,
     OtherAgency,
-    /// The checkpoint comes from the node's own agency. This is recorded only to overwrite [`Self::Person`] in a
-    /// folder, where old files are not deleted.
+    /// The checkpoint (trusted block) comes from the node's own agency. This is recorded only to overwrite
+    /// [`Self::Person`] in a folder, where old files are not deleted.
     OwnAgency,
 }
 
@@ -39,9 +40,10 @@ pub(super) struct Member<'a> {
     /// the current file has an unconfirmed checkpoint from `spec.local.checkpoint`.
     pub(super) kept: Option<&'a CheckpointFile>,
     pub(super) report: Option<&'a GroupStatus>,
-    /// The latest checkpoint that the node reports, if the node is in sync.
+    /// The latest checkpoint (trusted block) that the node reports, if the node is in sync.
     pub(super) reported: Option<&'a Checkpoint>,
-    /// Whether the recorded checkpoint came from another agency, and the node has not been in sync since.
+    /// Whether the recorded checkpoint (trusted block) came from another agency, and the node has not been in sync
+    /// since.
     pub(super) is_provisional: bool,
     /// Whether the Group's manifest declares the node a sealer.
     pub(super) is_sealer: bool,
@@ -110,8 +112,9 @@ impl<'a> Member<'a> {
         Some(member)
     }
 
-    /// Returns this node's stored and reported checkpoints that its agency has confirmed by being in sync. The file of
-    /// a node that has left the group is excluded, because a user's correction no longer reaches it.
+    /// Returns this node's stored and reported checkpoints (trusted blocks) with which its agency has been in sync. The
+    /// stored one is excluded if the node has left the group, because a user can then no longer correct that file
+    /// through the manifest.
     pub(super) fn confirmed(&self) -> impl Iterator<Item = &'a Checkpoint> + use<'a> {
         let recorded = self.kept.filter(|_| !self.is_provisional && !self.has_left);
         recorded
@@ -120,13 +123,14 @@ impl<'a> Member<'a> {
             .chain(self.reported)
     }
 
-    /// Returns the node's checkpoint file if it came from `spec.local.checkpoint` and is not yet recorded as confirmed.
+    /// Returns the node's checkpoint (trusted block) file if a user set it in `spec.local.checkpoint`, and it is not
+    /// yet recorded that the agency has been in sync with it.
     pub(super) fn pending_pin(&self, ctx: &Context<'_>) -> Option<&'a CheckpointFile> {
         self.recorded.filter(|it| self.has_origin(ctx, Origin::Person, it))
     }
 
     /// Returns whether this node's files or report show that its agency has been in sync with `pin`, the checkpoint
-    /// that a user has set.
+    /// (trusted block) that a user has set.
     pub(super) fn confirms(&self, ctx: &Context<'_>, pin: &CheckpointFile) -> bool {
         let has_read_it = self
             .report
@@ -166,7 +170,8 @@ impl<'a> Member<'a> {
         at
     }
 
-    /// Returns whether the node's `group.N.checkpoint-origin` attributes the checkpoint in `file` to `origin`.
+    /// Returns whether the node's `group.N.checkpoint-origin` attributes the checkpoint (trusted block) in `file` to
+    /// `origin`.
     fn has_origin(&self, ctx: &Context<'_>, origin: Origin, file: &CheckpointFile) -> bool {
         let wanted = self.origin_file(origin, file);
         wanted.is_at_rest(ctx.observed.files.get(&wanted.at))
@@ -190,8 +195,8 @@ impl<'a> Member<'a> {
         files
     }
 
-    /// Renders `group.N.checkpoint-origin`, which says where a checkpoint came from. It includes the checkpoint's
-    /// digest, because in a folder this file outlasts the checkpoint that it describes.
+    /// Renders `group.N.checkpoint-origin`, which says where a checkpoint (trusted block) came from. It includes the
+    /// checkpoint's digest, because in a folder this file outlasts the checkpoint that it describes.
     fn origin_file(&self, origin: Origin, file: &CheckpointFile) -> File {
         let FileDigest(digest) = FileDigest::of(&serde_json::to_string(&file.checkpoint).unwrap_or_default());
         let source = match origin {

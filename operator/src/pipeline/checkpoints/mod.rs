@@ -27,29 +27,30 @@ use crate::controller::group::GroupFacts;
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::plan::File;
 
-/// The checkpoints of every group whose genesis is known.
+/// The checkpoints (trusted blocks) of every group whose genesis is known.
 pub(crate) type Checkpoints<'a> = BTreeMap<GroupName, GroupCheckpoints<'a>>;
 
 /// All known checkpoints of one group, from which the checkpoint file of each local node is chosen.
 pub(crate) struct GroupCheckpoints<'a> {
     group: &'a GroupFacts,
     members: BTreeMap<&'a NodeName, Member<'a>>,
-    /// The newest checkpoint of each local agency that its own nodes have confirmed.
+    /// The newest checkpoint (trusted block) of each local agency that its own nodes have confirmed.
     of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
-    /// The checkpoint that a local agency takes from the other local agencies if it has none of its own. Those of
-    /// sealers are preferred.
+    /// The checkpoint (trusted block) that a local agency takes from the other local agencies if it has none of its
+    /// own. Those of sealers are preferred.
     of_namespace: Option<&'a Checkpoint>,
-    /// The checkpoint chosen from those that external agencies have signed, or an error if they disagree. `Ok(None)`
-    /// means that none is needed or offered.
+    /// The checkpoint (trusted block) chosen from those that external agencies have signed, or an error if they
+    /// disagree. `Ok(None)` means that none is needed or offered.
     of_partners: Result<Option<partners::Offer>, partners::Disagreement>,
-    /// The local agencies of which a node has been in sync with the checkpoint in `spec.local.checkpoint`.
+    /// The local agencies of which a node has been in sync with the checkpoint (trusted block) in
+    /// `spec.local.checkpoint`.
     pin_confirmed_by: BTreeSet<&'a AgencyName>,
     has_had_blocks: bool,
 }
 
 impl Outcomes {
-    /// Collects each group's checkpoints from the files and reports of local nodes, and from the bundles of external
-    /// agencies.
+    /// Collects each group's checkpoints (trusted blocks) from the files and reports of local nodes, and from the
+    /// bundles of external agencies.
     pub(super) fn checkpoints<'a>(&'a self, ctx: &Context<'a>) -> Checkpoints<'a> {
         let groups = self.groups.values().flatten();
         groups
@@ -154,9 +155,9 @@ impl<'a> GroupCheckpoints<'a> {
         (file, origin)
     }
 
-    /// Returns the JSON text of the checkpoint that a local agency signs for external agencies. `last`, the text that
-    /// it signed before, is kept until the sealers or recoveries change. Returns `None` if the agency has no confirmed
-    /// checkpoint or all its nodes are leaving the group.
+    /// Returns the JSON text of the checkpoint (trusted block) that a local agency signs for external agencies. `last`,
+    /// the text that it signed before, is kept until the sealers or quorum recoveries change. Returns `None` if the
+    /// agency has no confirmed checkpoint or all its nodes are leaving the group.
     pub(super) fn text_to_sign(&self, agency: &AgencyName, last: Option<&str>) -> Option<String> {
         self.members.values().find(|it| it.agency == agency && !it.is_leaving)?;
         let newest = *self.of_agencies.get(agency)?;
@@ -188,7 +189,7 @@ impl<'a> GroupCheckpoints<'a> {
         self.members.values().filter_map(|it| it.report)
     }
 
-    /// Returns a message for the Group's status if its checkpoints may need a user's attention.
+    /// Returns a message for the Group's status if its checkpoints (trusted blocks) may need a user's attention.
     pub(super) fn note(&self) -> Option<String> {
         if self.group.pinned_checkpoint.is_some() {
             let text = "spec.local.checkpoint keeps the operator from refreshing checkpoints; remove it when the nodes are in sync";
@@ -209,8 +210,8 @@ impl<'a> GroupCheckpoints<'a> {
     }
 }
 
-/// Sets `kept` to the previous checkpoint for each node whose file came from `spec.local.checkpoint`, unless its agency
-/// has been in sync with that checkpoint. Removing the field then restores the previous one.
+/// Sets `kept` to the previous checkpoint (trusted block) for each node whose file came from `spec.local.checkpoint`,
+/// unless its agency has been in sync with that checkpoint. Removing the field then restores the previous one.
 fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a NodeName, Member<'a>>) {
     let is_confirmed = |agency, pin| members.values().any(|it| it.agency == agency && it.confirms(ctx, pin));
     let unconfirmed: BTreeSet<_> = members
@@ -227,8 +228,8 @@ fn newer<'a>(one: &'a Checkpoint, other: &'a Checkpoint) -> &'a Checkpoint {
     if other.is_newer_than(one) { other } else { one }
 }
 
-/// Returns whether the group may have had blocks. Its nodes then get a file even without a checkpoint, so that they do not start the group
-/// at block 0 again (ADR 0095).
+/// Returns whether the group may have had blocks. Its nodes then get a file even without a checkpoint (trusted block),
+/// so that they do not start the group at block 0 again (ADR 0095).
 fn has_had_blocks(ctx: &Context<'_>, group: &GroupFacts) -> bool {
     let observed = ctx.observed;
     let id = group.group.id;

@@ -15,7 +15,7 @@ use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
 use crate::status::{Obstacle, Reason, abridge_list};
 
-/// A checkpoint of a group that an external agency has signed, for new members to start from.
+/// A checkpoint (trusted block) of a group that an external agency has signed, for new members to start from.
 #[derive(Clone)]
 pub(super) struct Offer {
     pub(super) agency: AgencyName,
@@ -26,8 +26,8 @@ pub(super) struct Offer {
 }
 
 impl Outcomes {
-    /// Keeps local nodes from starting a group for the first time while external agencies disagree about its
-    /// checkpoint. A node that started without a checkpoint could follow a false chain, and would then confirm it.
+    /// Keeps local nodes from starting a group for the first time while external agencies disagree about its checkpoint
+    /// (trusted block). A node that started without a checkpoint could follow a false chain, and would then confirm it.
     pub(in crate::pipeline) fn hold_disputed_groups(&mut self, ctx: &Context<'_>) {
         let groups = self
             .groups
@@ -51,8 +51,8 @@ impl Outcomes {
     }
 }
 
-/// Chooses a group's checkpoint from those that external agencies have signed. Returns `None` if they offer none, and
-/// an error if their offers contradict each other.
+/// Chooses a group's checkpoint (trusted block) from those that external agencies have signed. Returns `None` if they
+/// offer none, and an error if their offers contradict each other.
 pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -69,7 +69,7 @@ pub(super) fn first_checkpoint(
     Err(Disagreement { offers })
 }
 
-/// The error for external agencies that have signed contradictory checkpoints of a group.
+/// The error for external agencies that have signed contradictory checkpoints (trusted blocks) of a group.
 pub(super) struct Disagreement {
     offers: Vec<Offer>,
 }
@@ -91,8 +91,8 @@ impl std::fmt::Display for Disagreement {
     }
 }
 
-/// Returns the checkpoint that an external agency has signed for the group, unless the agency is revoked or has left
-/// the group according to the local manifest.
+/// Returns the checkpoint (trusted block) that an external agency has signed for the group, unless the agency is
+/// revoked or has left the group according to the local manifest.
 fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &AgencyFacts) -> Option<Offer> {
     let signed = agency.genesis.iter().find(|it| it.group == group.group.name.as_str())?;
     let file = CheckpointFile::parse(signed.checkpoint.as_deref()?).ok()?;
@@ -152,8 +152,8 @@ fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     (!is_contradicted).then_some(best)
 }
 
-/// Returns a pair for each checkpoint in `offers`: its number of sealers, and how many of them only the agency of
-/// `offer` claims as its nodes.
+/// Returns a pair for each checkpoint (trusted block) in `offers`: its number of sealers, and how many of them only the
+/// agency of `offer` claims as its nodes.
 fn own_sealers(offer: &Offer, offers: &[Offer]) -> impl Iterator<Item = (usize, usize)> {
     let is_uncontested = move |node: &&NodeId| offers.iter().filter(|it| it.nodes.contains(node)).count() == 1;
     offers.iter().map(move |it| {
@@ -170,20 +170,20 @@ fn own_sealers(offer: &Offer, offers: &[Offer]) -> impl Iterator<Item = (usize, 
     })
 }
 
-/// Returns whether every checkpoint in `offers` lists a sealer that belongs to the agency of `offer`.
+/// Returns whether every checkpoint (trusted block) in `offers` lists a sealer that belongs to the agency of `offer`.
 fn seals_in_all(offer: &Offer, offers: &[Offer]) -> bool {
     own_sealers(offer, offers).all(|(_, own)| own > 0)
 }
 
-/// Returns whether the agency of `offer` owns a quorum of the sealers in every offered checkpoint. It could then
-/// certify any chain anyway.
+/// Returns whether the agency of `offer` owns a quorum of the sealers in every offered checkpoint (trusted block). It
+/// could then certify any chain anyway.
 fn has_quorum_in_all(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
     own_sealers(offer, offers).all(|(all, own)| own >= model.quorum(all))
 }
 
-/// Returns whether more than half of the offered checkpoints have the same sealers and recoveries as `offer`. Former
-/// members could form such a majority, so unless the offers are unanimous, all must also list a sealer of the offering
-/// agency.
+/// Returns whether more than half of the checkpoints (trusted blocks) that agencies offer have the same sealers and
+/// quorum-recovery history as `offer`. Agencies that have left the group could form such a majority. Unless all offers
+/// agree, each must therefore also list a sealer of the agency behind `offer`.
 fn has_majority(offer: &Offer, offers: &[Offer]) -> bool {
     let count = offers
         .iter()
@@ -192,11 +192,11 @@ fn has_majority(offer: &Offer, offers: &[Offer]) -> bool {
     count == offers.len() || (count * 2 > offers.len() && seals_in_all(offer, offers))
 }
 
-/// Returns whether the checkpoint in `offer` has a sealer of every agency that claims to seal, and its authors cannot
-/// form its quorum alone.
+/// Returns whether the checkpoint (trusted block) in `offer` has a sealer of every agency that claims to seal, and its
+/// authors cannot form its quorum alone.
 ///
-/// The authors are all agencies that offer the same sealers and recoveries. A sealer counts as theirs unless only other
-/// agencies claim it.
+/// The authors are all agencies that offer the same sealers and quorum recoveries. A sealer counts as theirs unless
+/// only other agencies claim it.
 fn shares_control(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
     let seals_in = |agency: &Offer, of: &Offer| agency.nodes.iter().any(|node| of.checkpoint.sealers.contains(node));
     let (authors, others): (Vec<_>, Vec<_>) = offers
@@ -210,7 +210,8 @@ fn shares_control(offer: &Offer, offers: &[Offer], model: FaultModel) -> bool {
     controlled.count() < model.quorum(sealers.len()) && others.iter().all(|it| seals_in(it, offer) || !seals_in(it, it))
 }
 
-/// Returns whether two checkpoints have the same sealers and the same recoveries, which determine the signing domain.
+/// Returns whether two checkpoints (trusted blocks) have the same sealers and the same history of recoveries from a
+/// lost quorum. That history matters because it determines the domain of the sealers' signatures.
 pub(super) fn has_same_signers(one: &Checkpoint, other: &Checkpoint) -> bool {
     one.sealers == other.sealers && one.recoveries == other.recoveries
 }

@@ -67,7 +67,7 @@ impl StatusContext<'_> {
     }
 
     /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if
-    /// all local agents are suspended, because the Bridge then counts as suspended itself.
+    /// all local agents (relayers) are suspended, because the Bridge then counts as suspended itself.
     fn too_few_signers(&self, facts: &BridgeFacts) -> Option<Hold> {
         let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
         let signers = &facts.bridge.signers;
@@ -99,7 +99,7 @@ impl StatusContext<'_> {
         }
     }
 
-    /// Returns why an agency's bridge agent is not working, or `None` if it works or is suspended.
+    /// Returns why an agency's bridge agent (relayer) is not working, or `None` if it works or is suspended.
     fn agent_hold(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<Hold> {
         if inherited::suspends_agency(self.ctx.manifests, agency) {
             return None;
@@ -146,14 +146,14 @@ impl StatusContext<'_> {
     }
 }
 
-/// The credentials of a bridge agent, for checking them against a group's read and send permissions.
+/// The credentials of a bridge agent (relayer), for checking them against a group's read and send permissions.
 struct Client<'a> {
     agency: &'a str,
     account: Address,
-    /// Whether the agent authenticates with its agency's client certificate. Otherwise it uses its nodes' admin tokens,
-    /// and may always read.
+    /// Whether the agent (relayer) authenticates with its agency's client certificate. Otherwise it uses its nodes'
+    /// admin tokens, and may always read.
     has_certificate: bool,
-    /// Whether the agent reports that its transactions are not getting through.
+    /// Whether the agent (relayer) reports that its transactions are not getting through.
     is_refused: bool,
 }
 
@@ -187,8 +187,8 @@ const fn obstacle(hold: &Hold) -> &Obstacle {
     obstacle
 }
 
-/// Derives a Bridge's overall state from the most serious problem among its agents. The message names one agent and
-/// counts the others with the same reason.
+/// Derives a Bridge's overall state from the most serious problem among its agents (relayers). The message names one
+/// agent and counts the others with the same reason.
 fn overall(facts: &BridgeFacts, holds: &[(&AgencyName, Hold)]) -> Progress {
     let lack = facts.lack();
     let of_agents = holds.iter().filter(|(_, hold)| Some(hold) != lack.as_ref());

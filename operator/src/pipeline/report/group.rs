@@ -108,8 +108,8 @@ impl StatusContext<'_> {
         facts.had_archive_node &= annotation.is_none_or(|it| it != "true");
     }
 
-    /// Copies each local agency's signature over the genesis hash into the Group's status, with the checkpoint that it
-    /// covers. While a new signature is pending, the previous pair stays.
+    /// Copies each local agency's signature over the genesis hash into the Group's status, with the checkpoint (trusted
+    /// block) that it covers. While a new signature is pending, the previous pair stays.
     fn record_attestations(&self, name: &GroupName, facts: &mut StatusFacts) {
         for (agency, (attestation, checkpoint)) in self.signed.groups.get(name).into_iter().flatten() {
             facts.attestations.insert(agency.clone(), attestation.clone());
@@ -264,8 +264,8 @@ impl StatusContext<'_> {
         })
     }
 
-    /// Returns advice for a group without a quorum. It separates absent sealers from those that answer but are not in
-    /// sync, because a newly started sealer is not live until it has reached a quorum.
+    /// Returns advice for a group without a quorum. It lists absent sealers apart from those that answer but are not in
+    /// sync, because the latter may only be waiting to connect to a quorum of their peers.
     fn remedy(&self, snapshot: &GroupSnapshot) -> String {
         let answer = |sealer: &Sealer| {
             let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
@@ -443,8 +443,9 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
     }
 }
 
-/// Returns a finding if `spec.recovery` neither is nor lists the chain's newest recovery (ADR 0056). Nodes that already
-/// have its block are unaffected, but a new node would stop before it.
+/// Returns a problem to report if the chain was restarted after a lost quorum, but `spec.recovery` neither is nor
+/// refers to the document that authorised the latest such restart (ADR 0056). Without it, a new node would stop syncing
+/// before the block that records the restart.
 fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
     let newest = chain.governance.recoveries().last()?;
     let state = match &group.group.recovery {

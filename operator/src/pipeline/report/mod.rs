@@ -184,8 +184,8 @@ impl StatusContext<'_> {
         self.status(object, found, facts)
     }
 
-    /// Builds a Consortium's `RenewalNeeded` condition. It is true if the chain certificate is due for renewal and this
-    /// operator does not manage it. Every certificate under it becomes invalid when it expires.
+    /// Builds a Consortium's `RenewalNeeded` condition. It is true if the root CA certificate is due for renewal and
+    /// this operator does not manage it. Every certificate under it becomes invalid when it expires.
     fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
         let is_managed = matches!(chain.consortium.registrar, Some(RegistrarMode::Managed { .. }));
         let facts = &chain.issuing.facts;
@@ -209,7 +209,7 @@ impl StatusContext<'_> {
         )
     }
 
-    /// Builds a Consortium's `InSync` condition, which is false while a rollover of the chain certificate or a
+    /// Builds a Consortium's `InSync` condition, which is false while a rollover of the root CA certificate or a
     /// revocation is waiting.
     fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
         let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;

@@ -88,8 +88,8 @@ impl StatusContext<'_> {
         groups.map(|group| group.name.clone())
     }
 
-    /// Writes a node's certificate, address and attestation into its status: the current values of a local node, or the
-    /// accepted values of an external one.
+    /// Writes a node's certificate, address and attestation (signature over public data) into its status: the current
+    /// values of a local node, or the accepted values of an external one.
     fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut StatusFacts) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);

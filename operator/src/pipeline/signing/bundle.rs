@@ -21,8 +21,9 @@ fn object(agency: &AgencyName) -> String {
     format!("Bundle/{agency}")
 }
 
-/// Advances the agency's sequence numbers past those in `echoes`, its own bundles as received back from the network.
-/// Partners have accepted those numbers, and attestations restored from a backup may be behind them.
+/// Advances the sequence numbers of an agency's signatures past those in `echoes`, its own signed public data as
+/// received back from the network. Other agencies refuse lower numbers, which the agency could otherwise use after
+/// restoring a backup.
 pub(super) fn continue_after(
     agency: &AgencyName,
     echoes: &[(SignedBundle, Contents)],
@@ -64,8 +65,8 @@ pub(super) fn has_partner(ctx: &Context<'_>, agency: &AgencyFacts) -> bool {
     agencies.any(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())
 }
 
-/// Adds the agency's signed bundle to `signed`, or orders its signature. Returns `None` if there is no signed bundle
-/// now.
+/// Adds the agency's signed bundle of public data to `signed`, or adds its signature to the plan. Returns `None` if
+/// there is no signed bundle now.
 ///
 /// Call this last. It waits until all parts of the bundle are signed, so that each change produces only one new bundle.
 pub(super) fn sign(
@@ -156,8 +157,8 @@ fn contents(
     })
 }
 
-/// Returns whether a Group names an external Node or Agency. Other groups are left out of bundles, so that not even
-/// their names leave the namespace.
+/// Returns whether a Group names an external Node or Agency. Other groups are left out of bundles of public data, so
+/// that not even their names leave the namespace.
 fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
     let genesis = &group.spec.genesis;
     let agreed = group.spec.agreed.iter();
@@ -171,10 +172,10 @@ fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
         || seats.any(|it| agencies.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
 }
 
-/// Returns a group's signed genesis hash for the agency's bundle, or `None` if it is not signed.
+/// Returns a group's signed genesis hash for the data that the agency gossips, or `None` if it is not signed.
 ///
-/// A Group that is stalled by a partner's different hash keeps its own hash in the bundle. Otherwise both sides would
-/// unblock each other, sign again and stall again, without end.
+/// The hash stays published while the Group is stalled because another agency has signed a different one. If both
+/// agencies withdrew their hashes, each would see the conflict vanish, publish again and stall again, without end.
 fn signed_genesis(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -198,8 +199,8 @@ fn signed_genesis(
     })
 }
 
-/// Returns the PEM certificates that this namespace's chain key has issued to external agencies of the same consortium
-/// as `own`.
+/// Returns the PEM certificates that this namespace's root CA key has issued to external agencies of the same
+/// consortium as `own`.
 fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &AgencyFacts) -> BTreeMap<AgencyName, String> {
     let partners = outcomes.agencies.values().flatten();
     let partners = partners.filter(|it| !it.is_own && it.consortium == own.consortium);

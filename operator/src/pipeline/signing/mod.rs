@@ -30,27 +30,28 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 
-/// The maximum total size of the checkpoints that one agency signs, so that its bundle stays small enough to be
-/// gossiped. The schemas have the same bound.
+/// The maximum total size of the checkpoints (trusted blocks) that one agency signs, so that its bundle of public data
+/// stays small enough to be gossiped. The schemas have the same bound.
 const CHECKPOINT_BYTES_MAX: usize = 48 << 10;
 
-/// The up-to-date signatures of local agencies and the registrar. Signatures that are only ordered so far are absent.
+/// The up-to-date signatures of local agencies and the root CA over their public data. Signatures that are planned but
+/// not yet made are absent.
 #[derive(Debug, Default)]
 pub(crate) struct Signatures {
     /// Each local agency's attestation of itself, with the signed report of which certificates its nodes trust.
     pub(crate) agencies: BTreeMap<AgencyName, (Attestation, Option<AgencyTrust>)>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
-    /// The attestations of genesis hashes, each with the checkpoint that it covers.
+    /// The attestations of genesis hashes, each with the checkpoint (trusted block) that it covers.
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
     /// The signed requests for node roles or a committee seat, from local agencies that cannot vote in the group.
     pub(crate) requests: BTreeMap<GroupName, BTreeMap<AgencyName, SignedRequests>>,
     /// The signed bundle of each local agency, which its nodes gossip to other agencies.
     pub(crate) bundles: BTreeMap<AgencyName, SignedBundle>,
-    /// For each local agency whose bundle cannot be gossiped, the reason.
+    /// For each local agency whose bundle of public data cannot be gossiped, the reason.
     pub(crate) gossip_faults: BTreeMap<AgencyName, String>,
     /// The `host:port` at which other agencies connect to each local node.
     pub(crate) addresses: BTreeMap<NodeName, String>,
-    /// The revocation list of each consortium with the registrar's signature, ready for other namespaces to import.
+    /// The revocation list of each consortium with the root CA's signature, ready for other namespaces to import.
     pub(crate) revocations: BTreeMap<ConsortiumName, Revocations>,
 }
 
@@ -90,7 +91,7 @@ fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) ->
 
 impl Outcomes {
     /// Returns the signatures that are up to date, and adds the missing ones to `orders`. `echoes` has the local
-    /// agencies' own bundles as received back from the network.
+    /// agencies' own bundles of public data as received back from the network.
     pub(crate) fn sign(
         &self,
         ctx: &Context<'_>,

@@ -13,8 +13,8 @@ use crate::controller::group::GroupFacts;
 use crate::governance::Entry;
 use crate::status::ObjectRef;
 
-/// Adds the agency's signed requests for node roles or a committee seat to `signed`, or orders the signature. Does
-/// nothing if the agency can vote in the group or has no open request.
+/// Adds the agency's signed requests for node roles or a committee seat to `signed`, or adds the signature to the plan.
+/// Does nothing if the agency can vote in the group or has no open request.
 pub(super) fn sign(
     ctx: &Context<'_>,
     agency: &Signer,

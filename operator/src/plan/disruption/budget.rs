@@ -76,9 +76,11 @@ impl<'a> Budget<'a> {
         Some((Rule::AnnouncedPauseOnly, why))
     }
 
-    /// Refuses the disruption while another local node in the same groups has yet to become in sync and ready. Nodes
-    /// that are both stalled and outdated do not wait for each other. Returns the violated rule and a message, or
-    /// `None`.
+    /// Refuses to take a node down while another local node in its groups is out of sync, not ready or not answering.
+    /// Returns the violated rule and a message, or `None`.
+    ///
+    /// A node that is itself out of sync does not wait during a group's announced pause, nor for a running node that
+    /// also awaits an update. `blocks` has the exceptions for nodes that are not running.
     fn in_sync_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let DisruptionRequest { node, now, .. } = request;
         self.affected_groups(request).find_map(|(name, group)| {
@@ -128,9 +130,9 @@ impl<'a> Budget<'a> {
         }
     }
 
-    /// Refuses to give a new image or new resources to a second node, in any group, until one node is ready with them.
-    /// A stalled node may follow as soon as the first one runs, because the first may need it for a quorum. Returns the
-    /// violated rule and a message, or `None`.
+    /// Refuses to give a new image or new resources to a second running node, in any group, until one node is ready
+    /// with them. A node that is not ready, or restarts because a group has halted, may follow as soon as the first one
+    /// runs, because the first may need it for a quorum. Returns the violated rule and a message, or `None`.
     fn new_image_proven_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let node = request.node;
         let found = self.snapshot.nodes.get(node)?;

@@ -89,8 +89,8 @@ impl DisruptionReason {
         )
     }
 
-    /// Returns the identifier recorded as the reason of an on-chain lease. It must never change, because operators of
-    /// every version recognise their own leases by it.
+    /// Returns the identifier recorded as the reason of an on-chain restart lease. It must never change, because
+    /// operators of every version recognise their own leases by it.
     pub const fn id(self) -> &'static str {
         match self {
             Self::ConfigurationChanged => "ConfigurationChanged",

@@ -16,7 +16,7 @@ use crate::name::{GroupName, NodeName};
 use crate::plan::{Identity, Observed, ProcessState};
 use crate::status::{ConditionStatus, ConditionType, ObjectRef};
 
-/// The properties of a group that the disruption rules take from the manifests.
+/// The properties of a group that the safety rules for stopping nodes take from the manifests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredGroup {
     pub name: GroupName,
@@ -33,8 +33,9 @@ pub struct DeclaredGroup {
     pub pause_until: Option<Timestamp>,
 }
 
-/// Combines observations and manifests into the state that the disruption rules read. `own` lists the nodes that this
-/// namespace runs, `ids` has the nodeIDs of all known nodes, and `wanted` has the desired state of local nodes.
+/// Combines observations and manifests into the state that the safety rules for stopping nodes read. `own` lists the
+/// nodes that this namespace runs, `ids` has the nodeIDs of all known nodes, and `wanted` has the desired state of
+/// local nodes.
 pub fn take_snapshot(
     observed: &Observed,
     own: &BTreeSet<NodeName>,

@@ -23,8 +23,8 @@ pub struct NamespaceSnapshot {
     pub groups: BTreeMap<GroupName, GroupSnapshot>,
     /// The nodes that may go down at any moment, because an earlier plan allowed their eviction or told them to stop.
     pub evictable: BTreeSet<NodeName>,
-    /// The nodes that did not answer the latest status query. Conditions tolerate one missed answer, but the disruption
-    /// rules do not.
+    /// The nodes that did not answer the latest status query. Conditions tolerate one missed answer, but the safety
+    /// rules for stopping nodes do not.
     pub unanswered: BTreeSet<NodeName>,
     /// The local nodes that manifests suspend, whether or not they have stopped yet.
     pub suspended: BTreeSet<NodeName>,
@@ -34,7 +34,7 @@ pub struct NamespaceSnapshot {
     pub has_pods: bool,
 }
 
-/// The current and desired state of one local node, as the disruption rules see it.
+/// The current and desired state of one local node, as the safety rules for stopping nodes see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSnapshot {
     /// Whether the node's process is stopped, running or ready.
@@ -58,7 +58,7 @@ pub struct DesiredNode {
     pub is_met: bool,
 }
 
-/// The membership and health of one group, as the disruption rules see it.
+/// The membership and health of one group, as the safety rules for stopping nodes see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupSnapshot {
     /// The group's numeric id.

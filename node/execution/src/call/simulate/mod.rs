@@ -27,8 +27,8 @@ use crate::{BlockContext, InvalidReason, Rules, transfers};
 /// method's specification suggests this value.
 const BLOCKS_MAX: u64 = 256;
 const CALLS_MAX: usize = 1_000;
-/// The maximum total size of a simulation's outputs and logs, in bytes. The work limit alone is not enough, because
-/// returning untouched memory costs almost nothing.
+/// The maximum total size of a simulation's outputs and logs, in bytes. The limit on work (metered execution time)
+/// alone is not enough, because returning untouched memory costs almost nothing.
 const RESULT_BYTES_MAX: usize = 12 << 20;
 /// The approximate size of a log in JSON, excluding its data, in bytes.
 const EVENT_BYTES: usize = 256;
@@ -149,7 +149,8 @@ pub fn simulate(
     Ok(blocks)
 }
 
-/// Returns one plan for each consecutive block number, using `empty` for numbers that the request skips.
+/// Returns the requested calls and overrides (`BlockPlan`) for each consecutive block of a simulation, using `empty`
+/// for block numbers that the request skips.
 fn with_gaps<'a>(
     base_height: u64,
     simulation: &'a Simulation,
@@ -174,8 +175,8 @@ fn with_gaps<'a>(
     Ok(plans)
 }
 
-/// Maps each address affected by the plan to the original address of the precompiled contract that now runs there.
-/// `None` marks a precompile's address that was vacated or overridden with code.
+/// Maps each address affected by a simulated block's overrides to the original address of the precompiled contract that
+/// now runs there. `None` marks a precompile's address that was vacated or overridden with code.
 fn moved(rules: &Rules, plan: &BlockPlan) -> Result<AddressMap<Option<Address>>, SimulationError> {
     let ethereum = EthPrecompiles::new(rules.spec());
     let with_code = plan
@@ -236,7 +237,8 @@ impl Parent {
     }
 }
 
-/// The resources that all calls of a simulation share: the remaining work, and the code, output and memory used so far.
+/// The resources that all calls of a simulation share: the remaining work (metered execution time), and the code,
+/// output and memory used so far.
 struct Budget {
     work: u64,
     /// The bytes of contract code loaded so far. A contract is counted again in each block that loads it.

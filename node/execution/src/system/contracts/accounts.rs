@@ -10,15 +10,16 @@ use crate::system::call::{Call, Reply, selector};
 use crate::system::codes::{NO_ACCOUNT, encode_code};
 use crate::system::storage::AddressKind;
 
-/// FISCO's result code for an account that is already an operator. Like the codes below, it has no `GovernanceRefusal`
-/// of its own.
+/// FISCO's result code for appointing an account that is already an operator (a permitted deployer). It is more
+/// specific than the corresponding `GovernanceRefusal::NoChange`.
 const OPERATOR_EXISTS: i32 = -52_006;
 const OPERATOR_MISSING: i32 = -52_007;
 const ACCOUNT_MISSING: i32 = -52_008;
 const AVAILABLE_ALREADY: i32 = -52_010;
 const FROZEN_ALREADY: i32 = -52_011;
 
-/// Decodes a call into the requested change, or returns the reply to an invalid request.
+/// Decodes a call that grants or revokes an account's right to deploy, or freezes or unfreezes it, into a governance
+/// change. The inner error is the reply to an invalid call.
 pub(super) fn decode_request(
     governance: &Governance,
     env: &mut Call<'_, '_>,
@@ -53,8 +54,8 @@ pub(super) fn decode_request(
     Ok(Ok(request))
 }
 
-/// Returns FISCO's specific result code for an operator or freeze request that would change nothing, or `None` for any
-/// other refusal.
+/// Returns FISCO's specific result code for a vote on an account's right to deploy or its frozen status that would
+/// change nothing, or `None` for any other refusal.
 pub(super) const fn code(request: &ChangeRequest, refusal: &GovernanceRefusal) -> Option<i32> {
     match (request, refusal) {
         (ChangeRequest::Operator(_, true), GovernanceRefusal::NoChange) => Some(OPERATOR_EXISTS),
@@ -65,7 +66,7 @@ pub(super) const fn code(request: &ChangeRequest, refusal: &GovernanceRefusal) -
     }
 }
 
-/// Lists the operator accounts in the JSON format of FISCO's `listOperators`.
+/// Lists the operator accounts (permitted deployers) in the JSON format of FISCO's `listOperators`.
 pub(super) fn operators(governance: &Governance) -> String {
     let rows = governance.operators().iter();
     let rows = rows.map(|(account, since)| format!(r#"{{"address":"{account:#x}","enable_num":"{since}"}}"#));

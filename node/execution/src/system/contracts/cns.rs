@@ -58,7 +58,8 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     Ok(Reply::Output(output))
 }
 
-/// Returns the slot that holds the row position, counted from 1, of this version of a named contract.
+/// Returns the storage slot in which the contract name service records which of the rows under `name` describes
+/// `version`. The position is counted from 1.
 fn place_slot(name: &[u8], version: &[u8]) -> U256 {
     slot_of(&[&(name.len() as u64).to_be_bytes(), name, version])
 }

@@ -23,14 +23,14 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
-/// FISCO's result code for an account that is already a committee member.
+/// FISCO's result code for an account that is already a governance committee member.
 const MEMBER_EXISTS: i32 = -52_000;
 const MEMBER_MISSING: i32 = -52_001;
 const NOT_OF_THE_COMMITTEE: i32 = -52_002;
 const OUT_OF_RANGE: i32 = -52_003;
 
-/// The voting threshold, in percent, that is reported for a group without a committee. It is FISCO's default and has no
-/// effect.
+/// The voting threshold, in percent, that is reported for a group without a governance committee. It is FISCO's default
+/// and has no effect.
 const THRESHOLD_WITHOUT_SEATS: u32 = 50;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
@@ -76,7 +76,8 @@ fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> 
     })
 }
 
-/// Decodes a call into the requested change, or returns the reply to an invalid request.
+/// Decodes a call into the requested change to the governance committee's members, weights or threshold. The error is
+/// the reply to an invalid call.
 fn decode_request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest, Reply> {
     let unknown = |_| Reply::Unknown;
     let refuse = |code| Reply::Output(encode_code(code));
@@ -134,8 +135,8 @@ fn vote_reply(request: &ChangeRequest, outcome: &Result<GovernanceOutcome, Gover
     }
 }
 
-/// Lists the committee's members in the JSON format of FISCO's `listCommitteeMembers`. The activation height
-/// `enable_num` is always reported as 0, because the listed seats are already in effect.
+/// Lists the governance committee's members in the JSON format of FISCO's `listCommitteeMembers`. The activation height
+/// `enable_num` is always reported as 0, because the listed memberships are already in effect.
 fn list(governance: &Governance) -> String {
     let seats = governance.seats().keys();
     let rows: Vec<String> = seats
@@ -144,7 +145,7 @@ fn list(governance: &Governance) -> String {
     format!("[{}]", rows.join(","))
 }
 
-/// Returns the open votes on `subject` as pairs of the voter and the proposed number.
+/// Returns the pending governance votes on `subject` as pairs of the voter and the proposed number.
 fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)> {
     let votes = governance.votes().get(subject).into_iter().flatten();
     let number = |value: &Value| match value {
@@ -156,7 +157,7 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)>
         .collect()
 }
 
-/// Returns the open votes to add, remove or reweight the committee member `user`, in FISCO's JSON format.
+/// Returns the open votes to add, remove or reweight the governance committee member `user`, in FISCO's JSON format.
 fn votes_of_member(governance: &Governance, user: Address) -> String {
     let is_member = governance.seats().contains_key(&user);
     let mut grant = vec![];

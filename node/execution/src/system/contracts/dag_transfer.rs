@@ -33,7 +33,7 @@ const OVERFLOW: i32 = -51_405;
 
 struct User {
     slot: U256,
-    /// The user's balance, or `None` if the user does not exist.
+    /// A user's balance in the DagTransfer benchmark contract, or `None` if the user does not exist.
     balance: Option<U256>,
 }
 

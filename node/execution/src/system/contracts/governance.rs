@@ -33,25 +33,28 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
-/// The gas per input byte of `recover`, chosen so that a 65-byte signature costs about as much work as `ecRecover`.
+/// The gas per input byte of `recover`, the call that restarts a group after a lost quorum. It is chosen so that a
+/// 65-byte signature costs about as much work (metered execution time) as `ecRecover`.
 const RECOVERY_BYTE_GAS: u64 = 325;
-/// The gas for verifying a node's signature in a liveness attestation.
+/// The gas for verifying a node's signature in a liveness attestation (an on-chain proof that the node is running).
 const PROOF_GAS: u64 = 55_000;
 
-/// The domain separation tag of liveness attestations, which distinguishes them from everything else that a node signs.
+/// The domain separation tag of liveness attestations (on-chain proofs that a node is running), which distinguishes
+/// them from everything else that a node signs.
 const ALIVE: &[u8] = b"althing/alive/v1";
 /// The code and reason for a malformed nodeID.
 const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
-/// The result code and reason for an unknown permission or invalid entries for it.
+/// The result code and reason for an unknown permission or an invalid list of those who should have it.
 const INVALID_PERMISSION: (i32, &str) = (NO_PERMISSION, "InvalidPermission");
 
-/// Returns the digest that a node signs in a liveness attestation, to state that it has this block and supports
+/// Returns the digest that a node signs in an on-chain proof of liveness, to state that it has this block and supports
 /// protocol versions up to `version`.
 pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256, version: u32) -> B256 {
     hash(&alive_bytes(genesis, node, height, block, version))
 }
 
-/// Returns the call data that submits a node's signed liveness attestation to [`GOVERNANCE`].
+/// Returns the call data that submits a node's signed liveness attestation (an on-chain proof that the node is running)
+/// to [`GOVERNANCE`].
 pub fn alive_call(node: &NodeId, height: u64, block: B256, version: u32, signature: &[u8]) -> Bytes {
     let call = aliveCall {
         node: node.to_string(),
@@ -107,7 +110,8 @@ fn encode_result(code: i32, reason: &str) -> Vec<u8> {
     (I256::try_from(code).unwrap_or_default(), reason.to_owned()).abi_encode_params()
 }
 
-/// Runs a function for committee members: a vote, a withdrawal, `advance` or a lease operation. The outer error means
+/// Runs a function for governance committee members: casting or withdrawing a vote, resuming a blocked change
+/// (`advance`), or managing the restart lease (one agency's exclusive right to take a node down). The outer error means
 /// that the selector is unknown or the arguments are malformed.
 fn run_seat_function(
     governance: &mut Governance,
@@ -274,7 +278,8 @@ fn vote_account(
     })))
 }
 
-/// Verifies the block and the signature of a liveness attestation, and then passes it to the governance rules.
+/// Handles a node's signed statement that it is running. Verifies that it names a recent block of this chain and has a
+/// valid signature, and then passes it to `Governance::alive`.
 fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<CallResult, StateError> {
     let Ok(node) = call.node.parse::<NodeId>() else {
         return Ok(Err(NO_NODE_ID));
@@ -315,8 +320,8 @@ fn gas(input: &[u8]) -> u64 {
     governance_state::gas(input) + signatures
 }
 
-/// Verifies and applies a recovery document, which replaces the sealers after a lost quorum. The outer error means that
-/// the state could not be read.
+/// Verifies and applies the committee-signed document that replaces the sealers after a lost quorum. The outer error
+/// means that the state could not be read.
 fn recover(
     governance: &mut Governance,
     env: &mut Call<'_, '_>,

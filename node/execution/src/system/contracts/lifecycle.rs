@@ -44,12 +44,14 @@ const NO_AUTHORITY: i32 = -51_905;
 const NO_MANAGER: i32 = -51_906;
 const LAST_MANAGER: i32 = -51_907;
 
-/// The maximum number of managers of one contract.
+/// The maximum number of managers of one contract: the accounts that may freeze it and grant write access to it.
 const MANAGERS_MAX: u64 = 32;
-/// The slot with the number of frozen contracts. While it is zero, a check reads nothing else.
+/// The slot with the number of frozen contracts. While it is zero, the check of whether a called contract is frozen
+/// reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;
 
-/// The stored lifecycle state of a contract.
+/// The stored state of a contract's lifecycle: whether it is frozen (closed to calls), how many managers may freeze it,
+/// and the first of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Record {
     is_frozen: bool,
@@ -81,13 +83,14 @@ impl Record {
     }
 }
 
-/// Returns the slot that holds a contract's frozen flag, its number of managers and its first manager.
+/// Returns the slot that holds a contract's frozen flag, its number of managers (accounts that may freeze it) and its
+/// first manager.
 pub(in crate::system) fn record_slot(contract: Address) -> U256 {
     slot_of(&[contract.as_slice()])
 }
 
-/// Returns the slot that holds manager number `index` of a contract. `index` must be at least 1, because the first
-/// manager is in the contract's record.
+/// Returns the slot that holds manager number `index` of a contract (an account that may freeze it). `index` must be at
+/// least 1, because the first manager is stored in `record_slot`.
 fn manager_slot(contract: Address, index: u64) -> U256 {
     record_slot(contract).wrapping_add(U256::from(index))
 }
@@ -126,8 +129,8 @@ fn run(is_seat: bool, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Rep
     }
 }
 
-/// Checks that `contract` is a deployed contract, and then that the signer is its manager or a committee member
-/// (`is_seat`). The inner error is a FISCO result code.
+/// Checks that `contract` is a deployed contract, and then that the signer is its manager (an account that may freeze
+/// it) or a governance committee member (`is_seat`). The inner error is a FISCO result code.
 fn check(is_seat: bool, storage: &mut Storage<'_, '_>, contract: Address) -> Result<Result<(), i32>, ContractError> {
     if let Err(code) = check_is_contract(storage, contract)? {
         return Ok(Err(code));
@@ -273,8 +276,8 @@ pub(in crate::system) fn is_frozen_at<W: StorageReader>(storage: &mut W, slot: U
     Ok(Record::of(storage.read(LIFE_CYCLE, slot)?).is_frozen)
 }
 
-/// Records a new contract with the signer as its only manager, replacing the record of any earlier contract at this
-/// address.
+/// Records a new contract with the signer as its only manager (an account that may freeze it), replacing the record of
+/// any earlier contract at this address.
 pub(in crate::system) fn record_creation(
     storage: &mut Storage<'_, '_>,
     contract: Address,

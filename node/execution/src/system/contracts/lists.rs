@@ -13,7 +13,8 @@ use crate::system::budget::ContractError;
 use crate::system::call::{Call, Reply, selector};
 use crate::system::permits::{self, List};
 
-/// Runs a function on the administrators' account lists. Returns `None` if `input` calls none of these functions.
+/// Runs a function on the account lists through which appointed administrators grant the permissions `send` and
+/// `deploy`. Returns `None` if `input` calls none of these functions.
 pub(super) fn run(
     governance: &Governance,
     call: &mut Call<'_, '_>,
@@ -38,7 +39,8 @@ fn of_accounts(name: &str) -> Result<Permission, ContractError> {
     found.ok_or_else(|| ContractError::Exception("only the permissions send and deploy have accounts".to_owned()))
 }
 
-/// Adds accounts to the calling administrator's list, or removes them, and returns the ABI-encoded number of changes.
+/// Adds accounts to the calling administrator's list of accounts that have `permission`, or removes them, and returns
+/// the ABI-encoded number of changes.
 ///
 /// The direct caller is checked instead of the signer, so a contract can be an administrator, and contracts that an
 /// administrator calls gain no rights.

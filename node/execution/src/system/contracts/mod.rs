@@ -49,7 +49,7 @@ const CONTRACTS: &[(u32, Option<GenesisOption>, Contract)] = &[
     (1000, None, example::CONTRACT),
 ];
 
-/// The newest protocol version that adds a contract.
+/// The newest protocol version that adds a system contract.
 pub(crate) const NEWEST_WITH_CONTRACT: u32 = {
     let mut newest = 1;
     let mut rows = CONTRACTS;

@@ -25,8 +25,8 @@ pub(super) const CONTRACT: Contract = Contract {
     run,
 };
 
-/// The maximum number of conflict keys that are extracted from a transaction, each limited to `KEY_BYTES_MAX`. No gas
-/// pays for the extraction.
+/// The maximum number of conflict keys (arguments that show whether two calls use the same state) that are extracted
+/// from a transaction, each limited to `KEY_BYTES_MAX`. No gas pays for the extraction.
 const KEYS_MAX: usize = 8;
 const KEY_BYTES_MAX: usize = 256;
 
@@ -35,18 +35,20 @@ const KEY_BYTES_MAX: usize = 256;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Declaration {
     count: u64,
-    /// A bit mask of the key arguments whose type is `string` or `bytes`.
+    /// A bit mask of the conflict keys (arguments that show whether two calls use the same state) whose type is
+    /// `string` or `bytes`.
     texts: u64,
 }
 
 impl Declaration {
-    /// Returns the declaration for a function whose conflict keys are its first `count` arguments, all of them strings.
+    /// Returns the declaration for a function whose conflict keys (arguments that show whether two calls use the same
+    /// state) are its first `count` arguments, all of them strings.
     pub(crate) const fn of_texts(count: u64) -> Self {
         Self { count, texts: u64::MAX }
     }
 
-    /// Declares up to `count` leading parameters of a function signature as conflict keys, stopping at the first array
-    /// or tuple.
+    /// Declares up to `count` leading parameters of a function signature as conflict keys (arguments that show whether
+    /// two calls use the same state), stopping at the first array or tuple.
     fn of_signature(signature: &[u8], count: usize) -> Self {
         let parameters = signature.splitn(2, |byte| *byte == b'(').nth(1).unwrap_or_default();
         let types = parameters.split(|byte| matches!(byte, b',' | b')'));
@@ -59,8 +61,8 @@ impl Declaration {
         declaration
     }
 
-    /// Reads the conflict keys declared for a contract's function. A failed read yields `None`, because declarations
-    /// are only hints.
+    /// Reads the conflict keys (arguments that show whether two calls use the same state) declared for a contract's
+    /// function. A failed read yields `None`, because declarations are only hints.
     pub(crate) fn find(state: &dyn StateReader, contract: Address, selector: [u8; 4]) -> Option<Self> {
         let word = state.storage(&PARALLEL_CONFIG, &slot(contract, &selector)).ok()?;
         (!word.is_zero()).then(|| Self {
@@ -69,13 +71,14 @@ impl Declaration {
         })
     }
 
-    /// Encodes the declaration as a storage word. It is never zero, even without keys, because zero means that there is
-    /// no declaration.
+    /// Encodes this declaration of a function's conflict keys (arguments that show whether two calls use the same
+    /// state) as a storage word. It is never zero, even without keys, because zero means that there is no declaration.
     const fn word(self) -> U256 {
         U256::from_limbs([self.count, self.texts, 1, 0])
     }
 
-    /// Extracts the values of the conflict keys from call data, skipping malformed arguments.
+    /// Extracts the values of the conflict keys (arguments that show whether two calls use the same state) from call
+    /// data, skipping malformed arguments.
     pub(crate) fn keys(self, input: &[u8]) -> impl Iterator<Item = &[u8]> {
         let arguments = input.get(4..).unwrap_or_default();
         let word = move |at: usize| arguments.get(at..)?.get(..32);

@@ -34,7 +34,8 @@ pub(super) const CONTRACT: Contract = Contract {
     },
 };
 
-/// FISCO's system tables for which write access cannot be granted, because only committee votes change their contents.
+/// FISCO's system tables for which write access cannot be granted, because only governance committee votes change their
+/// contents.
 const VOTED: [&str; 3] = ["_sys_table_access_", "_sys_consensus_", "_sys_config_"];
 
 const ROW_EXISTS: i32 = -51_000;
@@ -44,14 +45,14 @@ const NO_CONTRACT: i32 = -51_003;
 const ONLY_BY_VOTE: i32 = -51_004;
 const SEAT_IS_NO_OPERATOR: i32 = -52_005;
 
-/// The system tables whose lists of writers include every operator account, and to which committee members cannot be
-/// added.
+/// The system tables whose lists of writers include every operator account (a deployer appointed by vote), and to which
+/// governance committee members cannot be added.
 const OF_OPERATORS: [&str; 2] = [DEPLOY_TABLE, CNS_TABLE];
 
 /// The maximum length of a table name that FISCO's permission functions accept, in bytes. It exceeds the limit for
 /// creating a table.
 const NAME_BYTES: usize = 62;
-/// The length up to which a single committee member can extend a table's list of permitted writers.
+/// The length up to which a single governance committee member can extend a table's list of permitted writers.
 const ROWS_BY_SEATS: u64 = 768;
 /// The maximum number of permitted writers of one contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
@@ -228,5 +229,6 @@ fn json(table: &str, rows: &[Row]) -> String {
     format!("[{}]", rows.collect::<Vec<_>>().join(","))
 }
 
-/// Asserts that all operators, plus the entries that committee members can add, fit into a list of 1,024 writers.
+/// Asserts that all operator accounts (deployers appointed by vote), plus the entries that governance committee members
+/// can add, fit into a list of 1,024 writers.
 const _: () = assert!(GovernanceLimits::OPERATORS as u64 + ROWS_BY_SEATS <= 1_024);

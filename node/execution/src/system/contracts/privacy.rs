@@ -21,11 +21,11 @@ const BAD_CIPHERTEXT: i32 = -51_600;
 const BAD_GROUP_SIGNATURE: i32 = -51_700;
 const BAD_RING_SIGNATURE: i32 = -51_800;
 
-/// The cost of a Paillier addition, as both gas and work, in addition to that of the input. The next constants are for
-/// a group signature and for each key of a ring.
+/// The cost of a Paillier addition, as both gas and work (metered execution time), in addition to that of the input.
+/// The next constants are for a group signature and for each key of a ring.
 ///
 /// Malformed input costs the same, because decoding points takes much of the time. On a machine twice as fast as the
-/// reference, a 4,096-bit sum took 0.11 ms, a group signature 8 ms and a ring's key 0.14 ms.
+/// one on which costs are calibrated, a 4,096-bit sum took 0.11 ms, a group signature 8 ms and a ring's key 0.14 ms.
 const PAILLIER_GAS: u64 = 40_000;
 const GROUP_GAS: u64 = 2_500_000;
 const RING_KEY_GAS: u64 = 60_000;
@@ -94,7 +94,8 @@ fn verify_ring(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractE
 /// Encodes the result of a signature check as `(valid, code)`, where the code is `malformed` for malformed input and
 /// otherwise 0.
 ///
-/// FISCO returns the code instead of the `bool`, which Solidity 0.4 and 0.5 read as true (ADR 0065).
+/// This deliberately differs from FISCO, which returns the error code in place of the `bool`, so that Solidity 0.4 and
+/// 0.5 take malformed input for a valid signature (ADR 0065).
 fn reply(verdict: Result<bool, Malformed>, malformed: i32) -> Reply {
     let code = if verdict.is_ok() { 0 } else { malformed };
     Reply::Output((verdict == Ok(true), I256::try_from(code).unwrap_or_default()).abi_encode_params())

@@ -61,10 +61,11 @@ impl Ledger {
     }
 
     /// Passes each chunk of the state after block `height` to `visit`, until that returns false. The chunks are not
-    /// verified against a snapshot commitment.
+    /// verified against the snapshot's hash on the chain.
     ///
-    /// The history is sorted by key, so all of it is read. For an external database that is not being written, pass a
-    /// `scratch` storage to avoid this: only the changes of later blocks are then read and sorted there.
+    /// The old state is reconstructed from the history of replaced values, which is sorted by key and so must be read
+    /// in full. For an external database that is not being written, pass a `scratch` storage to avoid this: only the
+    /// changes of later blocks are then read and sorted there.
     pub fn visit_chunks(
         &self,
         height: u64,
@@ -85,7 +86,7 @@ impl Ledger {
         })
     }
 
-    /// Returns all contract code and all rows of tables, each with its hash.
+    /// Returns all contract code and all rows of contracts' FISCO tables, each with its hash.
     pub fn values(&self) -> impl Iterator<Item = Result<(B256, Bytes), LedgerError>> {
         self.storage().iterate(Column::Code, &[]).map(|entry| {
             let (key, value) = entry.during("read code")?;

@@ -36,14 +36,15 @@ pub struct ProvenSealers {
     /// The height of the first block that these sealers decide.
     pub first: u64,
     pub sealers: SealerSet,
-    /// The encoded proof of the change to this set. It is stored for nodes that join later, because this ledger lacks
-    /// the block with the change. It may be empty if that is the snapshot's own block.
+    /// The encoded proof of the change to this sealer set. A ledger built from a state snapshot lacks the block that
+    /// made the change, so it stores the proof for nodes that join later. It may be empty if the snapshot's own block
+    /// made the change.
     pub proof: Vec<u8>,
 }
 
 impl Inner {
-    /// Returns the snapshot commitment that the block at `height` must carry, or `None` if none is due. Blocks until
-    /// the snapshot's state has been hashed.
+    /// Returns the snapshot commitment (the hash of an earlier state snapshot) that the block at `height` must carry,
+    /// or `None` if none is due. Blocks until the snapshot's state has been hashed.
     pub(super) fn commitment(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
         let Some(base) = self.genesis.snapshots().committed_by(height) else {
             return Ok(None);
@@ -60,7 +61,7 @@ impl Inner {
 
 impl Ledger {
     /// Returns the chain's transaction totals that the next block must carry, given its receipts. Returns `None` unless
-    /// that block is at a snapshot height.
+    /// the state after that block is one of the periodic snapshots.
     pub fn next_totals(&self, receipts: &[Receipt]) -> Option<Totals> {
         let head = self.head();
         self.genesis().snapshots().is_at(head.height + 1).then(|| Totals {
@@ -97,7 +98,8 @@ fn proof_key(first: u64) -> Vec<u8> {
     [keys::SEALER_PROOFS, &keys::height(first)].concat()
 }
 
-/// Returns the [`sealer_history_hash`] of the blocks up to this height.
+/// Returns the hash of all sealer sets that took effect up to `height`, each with its first height
+/// ([`sealer_history_hash`]).
 pub(crate) fn sealer_history(storage: &dyn Storage, height: u64, hash: HashFn) -> Result<B256, LedgerError> {
     let mut sets = Vec::new();
     for entry in storage.iterate(Column::Meta, &keys::sealers(height)) {

@@ -27,7 +27,7 @@ pub struct OldBlock {
     pub senders: Vec<Address>,
 }
 
-/// Returns whether these are the receipts that a block's header and section commit to.
+/// Returns whether these are the receipts that a block's header and consensus metadata (`Section`) commit to.
 pub fn has_receipts(suite: &dyn Suite, block: &Block, receipts: &[Receipt]) -> bool {
     let transactions = || block.transactions.iter().map(|it| &**it);
     // The roots treat an unknown type as 0, and a malformed or zero address as absent, so these fields need their own

@@ -23,7 +23,7 @@ const DURING: &str = "store a snapshot";
 /// An incomplete ledger that is being built from a snapshot.
 #[derive(Debug)]
 pub struct Staging {
-    /// The node's current ledger, from which the identity and block 0 are copied.
+    /// The node's current ledger, from which the node and group identifiers and block 0 are copied.
     origin: Ledger,
     storage: Arc<dyn Storage>,
     /// The height of the snapshot.
@@ -31,8 +31,8 @@ pub struct Staging {
 }
 
 impl Staging {
-    /// Starts to build a ledger in the empty `storage` from the snapshot at `height`. `origin` provides the identity
-    /// and block 0.
+    /// Starts to build a ledger in the empty `storage` from the snapshot at `height`. `origin` provides the node and
+    /// group identifiers and block 0.
     pub const fn new(origin: Ledger, storage: Arc<dyn Storage>, height: u64) -> Self {
         Self {
             origin,
@@ -67,7 +67,7 @@ impl Staging {
         code.chain(words).filter(|named| *named != Ok(EMPTY_CODE_HASH))
     }
 
-    /// Reads a storage slot from the stored chunks. A slot that they lack is zero.
+    /// Reads a storage slot from the snapshot chunks stored so far. A slot that they lack is zero.
     pub fn slot(&self, address: &Address, slot: &U256) -> Result<U256, LedgerError> {
         let stored = self
             .storage
@@ -126,7 +126,7 @@ impl Staging {
     ///
     /// # Errors
     ///
-    /// Fails if the snapshot's block is missing, has no totals, or disagrees with `changes`.
+    /// Fails if the snapshot's block is missing, has no transaction totals, or disagrees with `changes`.
     pub fn finish(self, state: B256, changes: &[ProvenSealers], first: u64) -> Result<(), LedgerError> {
         let header = self.header()?;
         let origin = &self.origin.inner;

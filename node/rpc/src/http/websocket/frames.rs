@@ -33,7 +33,7 @@ pub(crate) struct Frames {
     frames: usize,
     /// The payload bytes received so far for a fragmented message, or `None` between messages.
     fragments: Option<usize>,
-    /// The number of commas in the current message so far, which bounds its JSON values.
+    /// The number of commas in the current message so far, a cheap bound on how many JSON values it contains.
     commas: usize,
     /// The oversized frame that is currently being discarded, if any.
     over_long: Option<OverLong>,
@@ -84,11 +84,16 @@ impl Frames {
         self.bytes.len()
     }
 
-    /// Removes and returns the next complete message, including any control frames between its fragments. Returns
-    /// `None` if more bytes are needed.
+    /// Removes and returns the next complete WebSocket message, including any control frames between its fragments.
+    /// Returns `None` if more bytes are needed.
     ///
-    /// A single frame with more than `limit` bytes of payload is replaced by a short request that yields an error.
-    /// Fails if a fragmented message exceeds `limit`, or if a message has too many values or frames.
+    /// An unfragmented message with more than `limit` bytes of payload is discarded. In its place comes a JSON-RPC call
+    /// of the internal method `OVER_LONG`, whose handler tells the client that its request was too large.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the oversized message is fragmented, a control frame or longer than `DISCARDED_MAX`. Also fails if any
+    /// message has more than `FRAMES_MAX` frames or `COMMAS_MAX` commas (a cheap bound on the number of JSON values).
     pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Message>> {
         while self.over_long.is_none() {
             let rest = self.bytes.get(self.scanned..).unwrap_or_default();

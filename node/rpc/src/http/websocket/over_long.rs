@@ -34,8 +34,8 @@ impl OverLong {
         }
     }
 
-    /// Consumes the oversized frame's payload from `bytes`. Once all of it has arrived, returns the short frame that
-    /// replaces it.
+    /// Discards the oversized frame's payload from `bytes`. Once all of it has arrived, returns a substitute frame with
+    /// a JSON-RPC call that the server answers with a size-limit error.
     pub(super) fn discard(&mut self, bytes: &mut BytesMut) -> Option<Bytes> {
         let piece = bytes.split_to(bytes.len().min(self.payload - self.read));
         let unmasked = |from: usize, to: usize| {

@@ -30,10 +30,12 @@ pub(crate) struct WholeMessages<S> {
     /// The part of the current complete message that jsonrpsee has not read yet.
     whole: Bytes,
     queue: DecodeQueue,
-    /// A task that finishes when it is this client's turn to have the buffered message decoded.
+    /// A task that must finish before the buffered message is decoded. It waits in the queue that shares decoding time
+    /// fairly among clients.
     turn: Option<AbortOnDropHandle<()>>,
     memory: Vec<Permit>,
-    /// The time by which a large message, which holds memory permits, must have arrived completely.
+    /// The time by which a large message must have arrived completely, so that it cannot occupy the shared memory
+    /// budget indefinitely.
     deadline: Option<Pin<Box<Sleep>>>,
     /// Whether a read has failed and the buffer was discarded. Frame boundaries are then lost, so all later reads fail.
     has_failed: bool,
@@ -56,8 +58,8 @@ impl<S> WholeMessages<S> {
         }
     }
 
-    /// Buffers received bytes and acquires memory permits for them. Fails, which closes the connection, if the client
-    /// can get no more permits.
+    /// Buffers received bytes and charges them to the server's memory budget for requests. Fails, which closes the
+    /// connection, if the client can reserve no more.
     fn hold(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.frames.push(bytes);
         while self.memory.len() < permits_for(self.frames.len()) {
@@ -70,8 +72,8 @@ impl<S> WholeMessages<S> {
 }
 
 impl<S: AsyncRead + Unpin> WholeMessages<S> {
-    /// Reads until a complete message is buffered and it is the client's turn to have it decoded, or until the stream
-    /// ends.
+    /// Reads until the stream ends, or until a complete message is buffered and has passed the queue that shares
+    /// decoding time fairly among clients.
     fn poll_message(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.whole.is_empty() {
             if let Some(Message { bytes, frames }) = self.frames.pop(self.context.limits.body_bytes as usize)? {

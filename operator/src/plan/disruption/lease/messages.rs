@@ -8,8 +8,8 @@ use jiff::Timestamp;
 use super::{LeaseContext, SharedGroup};
 use crate::name::{AgencyName, GroupName, NodeName};
 
-/// Returns the message for when the lease's state is unknown, because no local node that is in sync reports the group's
-/// chain.
+/// Returns the status message for when the state of a group's on-chain restart lease is unknown, because no local node
+/// that is in sync reports it.
 pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     format!(
         "other agencies seal in group {group} as well, and no own node that is in sync there reports whether {node} has its lease; \
@@ -17,7 +17,7 @@ pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     )
 }
 
-/// Returns the message for when no local agency has the committee seat needed to request a lease.
+/// Returns the message for when no local agency has the committee seat needed to request an on-chain restart lease.
 pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&AgencyName>) -> String {
     let agency = agency.map_or("its agency", AgencyName::as_str);
     format!(
@@ -26,27 +26,28 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
     )
 }
 
-/// Returns the message for when `agency` is just requesting the lease for `node`.
+/// Returns the message for when `agency` is just requesting the on-chain restart lease for `node`.
 pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName) -> String {
     format!(
         "{agency} asks for the lease of group {group}, in which other agencies seal as well; {node} follows when the chain has granted it"
     )
 }
 
-/// Returns the message for when `node` must wait because the operator is requesting the group's lease for the node
-/// `other`.
+/// Returns the message for when `node` must wait because the operator is requesting the group's on-chain restart lease
+/// for the node `other`.
 pub(super) fn requested_for_another(group: &GroupName, node: &NodeName, other: &str) -> String {
     format!(
         "group {group} allows one disruption at a time, and its lease is asked for {other}; {node} follows when it is given back"
     )
 }
 
-/// Returns the message for when the chain would reject the lease request, quoting its `refusal`.
+/// Returns the status message for when the chain would reject the request for a restart lease, quoting its `refusal`.
 pub(super) fn refused(group: &GroupName, refusal: &str) -> String {
     format!("the chain of group {group} grants no lease at present: {refusal}; it is asked again when that changes")
 }
 
-/// Returns the message for when `node` must wait because another `lease` is already requested or granted in the group.
+/// Returns the status message for when `node` must wait because another restart lease is already requested or granted
+/// in the group.
 pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName, lease: &Lease) -> String {
     let other = name_of(context, &lease.node);
     let holder = context.names.agency(&lease.holder);
@@ -59,7 +60,8 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
     )
 }
 
-/// Returns the message for when another agency holds the group's lease or is first in the queue for it.
+/// Returns the message for when another agency holds the group's on-chain restart lease or is first in the queue for
+/// it.
 pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node: &NodeName) -> String {
     let group = shared.name;
     let governance = &shared.chain.view.governance;
@@ -73,8 +75,8 @@ pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node:
     )
 }
 
-/// Returns the message for when a requested lease is waiting for the sealers' liveness attestations. Missing sealers
-/// are named only after all have had time to send one.
+/// Returns the message for when a requested on-chain restart lease is waiting for the sealers' liveness attestations.
+/// Missing sealers are named only after all have had time to send one.
 pub(super) fn not_granted(
     context: &LeaseContext<'_>,
     shared: SharedGroup<'_>,

@@ -37,7 +37,7 @@ use crate::governance::{Act, Call, ChainView, Names, RETURNING, Voter};
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::transaction::ChainTarget;
 
-/// The inputs of lease decisions, other than the clock.
+/// The inputs, other than the clock, for deciding on leases (on-chain permissions to take a node down).
 #[derive(Clone, Debug)]
 pub struct LeaseContext<'a> {
     pub snapshot: &'a NamespaceSnapshot,
@@ -45,7 +45,7 @@ pub struct LeaseContext<'a> {
     pub chains: BTreeMap<GroupName, GroupChain<'a>>,
     /// The local nodes that are running or have run, by name.
     pub nodes: BTreeMap<NodeName, LeaseNode>,
-    /// The local agencies whose keys are available to sign lease transactions.
+    /// The local agencies whose keys are available to sign the transactions that request and give back restart leases.
     pub voters: &'a [Voter],
     /// This namespace's names for nodes and accounts.
     pub names: Names<'a>,
@@ -59,55 +59,55 @@ pub struct GroupChain<'a> {
     pub view: &'a ChainView,
 }
 
-/// The nodeID and agency of a local node, which are needed to request a disruption lease for it.
+/// The nodeID and agency of a local node, which are needed to request an on-chain restart lease for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaseNode {
     /// The nodeID by which the chain identifies the node.
     pub id: NodeId,
-    /// The node's agency, which requests its leases.
+    /// The node's agency, which requests its on-chain restart leases.
     pub agency: AgencyName,
 }
 
-/// A disruption lease that a local agency holds or has requested.
+/// A lease (on-chain permission to take one node down) that a local agency holds or has requested.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct HeldLease {
-    /// The group on whose chain the lease is recorded.
+    /// The group on whose chain the restart lease is recorded.
     pub group: GroupName,
     /// The node that the lease allows to be taken down.
     pub node: NodeName,
-    /// Whether the chain has granted the lease. If false, it is only requested.
+    /// Whether the chain has granted the restart lease. If false, it is only requested.
     pub granted: bool,
 }
 
-/// The result of planning disruption leases: the transactions to send and the leases currently held.
+/// The result of planning on-chain restart leases: the transactions to send and the leases currently held.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LeasePlan {
-    /// The lease transactions that local agencies must submit, at most one per group.
+    /// The transactions with which local agencies request or give back restart leases, at most one per group.
     pub acts: Vec<Act>,
-    /// The leases that local agencies hold or wait for.
+    /// The on-chain restart leases that local agencies hold or wait for.
     pub held: Vec<HeldLease>,
 }
 
-/// Allows a disruption only if the local rules permit it and the node has an on-chain lease in each group shared with
-/// other agencies. It collects the transactions that request missing leases.
+/// Allows a disruption only if the local rules permit it and the node has an on-chain restart lease in each group
+/// shared with other agencies. It collects the transactions that request missing leases.
 #[derive(Debug)]
 pub struct ChainLeases<'a> {
     context: &'a LeaseContext<'a>,
     acts: BTreeMap<GroupName, Act>,
-    /// The leases that this plan uses or waits for, by group and node. They must not be returned.
+    /// The on-chain restart leases that this plan uses or waits for, by group and node. They must not be returned.
     needed: BTreeSet<(GroupName, NodeName)>,
 }
 
-/// The reason why a node has to wait for a disruption lease.
+/// The reason why a node has to wait for an on-chain restart lease.
 struct LeaseWait {
     /// The reason for waiting, for users.
     why: String,
-    /// Whether the lease is expected soon, without anybody's intervention.
+    /// Whether the on-chain restart lease is expected soon, without anybody's intervention.
     is_imminent: bool,
 }
 
 impl LeaseWait {
-    /// Creates a reason to wait for a lease whose grant is not imminent.
+    /// Creates a reason to wait for an on-chain restart lease whose grant is not imminent.
     const fn blocked(why: String) -> Self {
         Self {
             why,
@@ -116,25 +116,26 @@ impl LeaseWait {
     }
 }
 
-/// The state of a group's lease relative to one local node.
+/// The state of a group's on-chain restart lease relative to one local node.
 enum LeaseState<'a> {
-    /// No lease is requested or granted in the group.
+    /// No on-chain restart lease is requested or granted in the group.
     Free,
-    /// The operator has requested the lease for this node. It may not be granted yet.
+    /// The operator has requested the on-chain restart lease for this node. It may not be granted yet.
     Own(&'a Lease),
-    /// The operator holds the lease for this node and has marked it for return.
+    /// The operator holds the on-chain restart lease for this node and has marked it for return.
     Returning(&'a Lease),
-    /// The lease is for another node, belongs to another agency, or was requested by a person.
+    /// The on-chain restart lease is for another node, belongs to another agency, or was requested by a person.
     Other(&'a Lease),
 }
 
-/// A group in which a node needs a disruption lease, because it votes there together with other agencies' sealers.
+/// A group in which a node needs an on-chain restart lease, because it votes there together with other agencies'
+/// sealers.
 #[derive(Clone, Copy)]
 struct SharedGroup<'a> {
     name: &'a GroupName,
     group: &'a GroupSnapshot,
     chain: GroupChain<'a>,
-    /// The agency that requests the group's lease for the node.
+    /// The agency that requests the group's on-chain restart lease for the node.
     voter: &'a Voter,
 }
 
@@ -146,7 +147,7 @@ impl SharedGroup<'_> {
 }
 
 impl<'a> ChainLeases<'a> {
-    /// Starts planning leases for `context`, with no transactions planned yet.
+    /// Starts planning on-chain restart leases for `context`, with no transactions planned yet.
     pub const fn new(context: &'a LeaseContext<'a>) -> Self {
         Self {
             context,
@@ -155,14 +156,14 @@ impl<'a> ChainLeases<'a> {
         }
     }
 
-    /// Completes the plan, and returns the transactions that request needed leases and give back unneeded ones. Call it
-    /// after `request` has been called for all candidates.
+    /// Completes the plan, and returns the transactions that request needed on-chain restart leases and give back
+    /// unneeded ones. Call it after `request` has been called for all candidates.
     pub fn finish(self) -> LeasePlan {
         release::finish(self)
     }
 
-    /// Returns the groups in which `node` needs a lease, in ascending order of id. Fails with a message for the user if
-    /// a group's state is unknown or no local agency may request its lease.
+    /// Returns the groups in which `node` needs an on-chain restart lease, in ascending order of id. Fails with a
+    /// message for the user if a group's state is unknown or no local agency may request its lease.
     fn shared(
         &self,
         node: &NodeName,
@@ -191,8 +192,8 @@ impl<'a> ChainLeases<'a> {
         shared.collect()
     }
 
-    /// Selects the local agency that requests leases for `node`: the node's own if it is entitled to, and otherwise
-    /// another with a committee seat. Returns `None` if there is none.
+    /// Selects the local agency that requests on-chain restart leases for `node`: the node's own if it is entitled to,
+    /// and otherwise another with a committee seat. Returns `None` if there is none.
     fn voter(&self, node: &NodeName, chain: GroupChain<'a>) -> Option<&'a Voter> {
         let agency = &self.context.nodes.get(node)?.agency;
         let seats = chain.view.governance.seats();
@@ -201,7 +202,8 @@ impl<'a> ChainLeases<'a> {
         seated.min_by_key(|voter| voter.agency != *agency)
     }
 
-    /// Succeeds if the node holds the group's lease. Otherwise plans a request where one helps, and returns the reason to wait.
+    /// Succeeds if the node holds the group's on-chain restart lease. Otherwise plans a request where one helps, and
+    /// returns the reason to wait.
     fn acquire(
         &mut self,
         shared: SharedGroup<'a>,
@@ -310,8 +312,9 @@ impl<'a> LeaseContext<'a> {
         self.voters.iter().find(|voter| voter.account == lease.holder)
     }
 
-    /// Classifies the group's lease for this node. A lease that a user requested with a local key and a custom reason is not the
-    /// operator's.
+    /// Classifies the group's on-chain restart lease relative to this node. It counts as the operator's only if a local
+    /// agency holds it for this node, with a reason that the operator itself writes. Any other reason means that a
+    /// person requested it.
     fn lease_state(&self, chain: GroupChain<'a>, node: NodeId) -> LeaseState<'a> {
         let Some(lease) = chain.view.governance.lease() else {
             return LeaseState::Free;
@@ -338,8 +341,8 @@ impl<'a> LeaseContext<'a> {
     }
 }
 
-/// Returns whether `node` needs an on-chain lease: it may currently be voting in `group`, and the group has sealers run
-/// by other operators. Disrupting a non-voting node cannot affect the quorum.
+/// Returns whether `node` needs an on-chain restart lease: it may currently be voting in `group`, and the group has
+/// sealers run by other operators. Disrupting a non-voting node cannot affect the quorum.
 fn needs_lease(group: &GroupSnapshot, node: &NodeName) -> bool {
     let is_it = |sealer: &&super::Sealer| sealer.node.as_ref() == Some(node);
     let votes = group

@@ -8,8 +8,8 @@ use crate::governance::{Act, Call, RETURNING, Voter};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
-/// Builds the final lease plan: the requests collected so far, plus transactions that give back unneeded leases whose
-/// node has recovered.
+/// Builds the final lease plan: the requests collected so far, plus transactions that give back unneeded on-chain
+/// restart leases whose node has recovered.
 pub(super) fn finish(leases: ChainLeases<'_>) -> LeasePlan {
     let ChainLeases {
         context,
@@ -50,7 +50,7 @@ struct OwnLease<'a> {
     is_marked: bool,
 }
 
-/// Returns the group's lease if the operator requested it for a local node.
+/// Returns the group's on-chain restart lease if the operator requested it for a local node.
 fn own_lease<'a>(context: &'a LeaseContext<'a>, chain: GroupChain<'a>) -> Option<OwnLease<'a>> {
     let id = chain.view.governance.lease()?.node;
     let (node, _) = context.nodes.iter().find(|(_, own)| own.id == id)?;

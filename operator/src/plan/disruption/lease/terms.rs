@@ -6,24 +6,27 @@ use jiff::Timestamp;
 
 use crate::governance::ChainView;
 
-/// The lease time that must remain when a node is stopped: enough to terminate the pod, pull the image, start and catch up.
+/// The time that must remain on a node's restart lease when the node is stopped, in milliseconds: enough to terminate
+/// the pod, pull the image, start and catch up.
 const LEFT_MS_MIN: u64 = 20 * 60_000;
-/// The granularity of lease expiry times, in milliseconds. Rounding keeps a repeated request the same while the first
-/// is still pending.
+/// The granularity of restart leases' expiry times, in milliseconds. Rounding keeps a repeated request for a lease the
+/// same while the first is still pending.
 const STEP_MS: u64 = 10 * 60_000;
-/// The length of a requested lease, in units of `STEP_MS` from the start of the current unit. This gives 30 to 40
-/// minutes, so no extension is needed for at least 10.
+/// The length of a requested on-chain restart lease, in units of `STEP_MS` from the start of the current unit. This
+/// gives 30 to 40 minutes, so no extension is needed for at least 10.
 const STEPS: u64 = 4;
-/// The length of a lease requested during an announced pause of the group, in units of `STEP_MS`. This gives 50 to 60
-/// minutes, within the chain's maximum.
+/// The length of a restart lease requested while `spec.local.pauseUntil` allows the group to stop, in units of
+/// `STEP_MS`. This gives 50 to 60 minutes, within the chain's maximum.
 const STEPS_OF_A_PAUSE: u64 = LEASE_MS_MAX / STEP_MS;
 
-/// The terms on which to request a disruption lease, and the earliest expiry that makes an existing lease usable.
+/// The terms on which to request an on-chain restart lease, and the earliest expiry that makes an existing lease
+/// usable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LeaseTerms {
     /// The expiry time to request, in milliseconds since the Unix epoch.
     pub(super) until_ms: u64,
-    /// Whether the lease is requested as a pause, which lets a group that tolerates no fault stop making blocks.
+    /// Whether the on-chain restart lease is requested as a pause, which lets a group that tolerates no fault stop
+    /// making blocks.
     pub(super) pause: bool,
     /// The earliest lease expiry that leaves enough time for a disruption, in milliseconds since the Unix epoch.
     enough_ms: u64,
@@ -54,7 +57,8 @@ impl LeaseTerms {
         }
     }
 
-    /// Returns whether a granted `lease` lasts long enough for a disruption and has the required `pause` flag.
+    /// Returns whether a granted restart lease lasts long enough to take the node down, and has the required `pause`
+    /// flag, which lets the group stop making blocks.
     pub(super) const fn accept(&self, lease: &Lease) -> bool {
         lease.until_ms >= self.enough_ms && lease.pause == self.pause
     }
