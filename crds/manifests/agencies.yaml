@@ -85,8 +85,8 @@ spec:
                 type: string
               external:
                 description: |-
-                  The public data of an agency that is managed outside this namespace, usually imported from that agency's bundle.
-                  If this field is set, the operator generates no keys for the agency.
+                  The public data of an agency that is managed outside this namespace, usually imported from the file of manifests
+                  (bundle) that it exports. If this field is set, the operator generates no keys for the agency.
                 nullable: true
                 properties:
                   attestation:
@@ -200,8 +200,8 @@ spec:
                     type: string
                   requests:
                     description: |-
-                      The agency's signed requests for node roles or a committee seat, in groups where it cannot vote itself. A
-                      committee member votes for a request only if its own Group manifest declares the same change.
+                      The agency's signed requests for node roles or a seat on the governance committee, in groups where it cannot
+                      vote itself. A committee member votes for a request only if its own Group manifest declares the same change.
                     items:
                       description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
                       properties:
@@ -278,7 +278,7 @@ spec:
                           - node
                           x-kubernetes-list-type: map
                         seat:
-                          description: The requested committee seat.
+                          description: The seat that the agency requests on the group's governance committee.
                           nullable: true
                           properties:
                             change:
@@ -316,8 +316,8 @@ spec:
                     properties:
                       certificates:
                         description: >-
-                          SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
-                          hex digits.
+                          SHA-256 over the set of root CA certificates that the agency's nodes trust,
+                          `0x` and 64 hex digits.
                         maxLength: 66
                         minLength: 66
                         pattern: ^0x[0-9a-f]{64}$
@@ -521,9 +521,9 @@ spec:
             nullable: true
             properties:
               attestation:
-                description: >-
-                  The agency's signature over its public data. For an external agency, the latest
-                  accepted one.
+                description: |-
+                  The agency's signature over its public data. For an agency that is managed elsewhere, the latest signature that
+                  the operator has accepted.
                 nullable: true
                 properties:
                   sequence:
@@ -546,8 +546,9 @@ spec:
                 type: object
               bundle:
                 description: |-
-                  The sequence number of the agency's newest bundle, the signed public data that nodes gossip to each other. For a
-                  local agency this is the newest bundle signed here; for an external agency, the newest received from peers.
+                  The sequence number of the agency's newest bundle, the signed certificates and addresses that nodes gossip to
+                  each other. For an agency that is managed in this namespace, this is the newest bundle signed here; for any
+                  other, the newest received from peers.
                 format: int64
                 nullable: true
                 type: integer
@@ -557,23 +558,24 @@ spec:
                 nullable: true
                 type: string
               certificateNotAfter:
-                description: >-
-                  The expiry time of the agency certificate or of the client authority's,
+                description: |-
+                  The expiry time of the agency certificate or of the agency's separate CA for clients (`clientAuthority`),
                   whichever is earlier.
                 format: date-time
                 nullable: true
                 type: string
               certificateSigningRequest:
                 description: |-
-                  The certificate signing request in PEM, to be sent to the registrar if the consortium's root key is held
-                  elsewhere.
+                  The agency's certificate signing request in PEM. If another organisation holds the consortium's root key, send
+                  the request to it.
                 maxLength: 16384
                 nullable: true
                 type: string
               clientAuthority:
                 description: |-
                   The PEM certificate of the agency's separate P-256 CA for clients. Clients verify the agency's nodes against it,
-                  and it issues the sdk and admin certificates. Set only for a local agency with `SM` cryptography.
+                  and it issues the certificates of applications and administrators. Set only with `SM` cryptography, for an
+                  agency that is managed in this namespace.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -632,9 +634,9 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               csrFingerprint:
-                description: >-
-                  SHA-256 of the signing request (DER), 64 hex digits. The registrar lists it in
-                  `spec.registrar.admit`.
+                description: |-
+                  SHA-256 of the certificate signing request (DER), 64 hex digits. The holder of the consortium's root key
+                  approves the request by listing this value in `spec.registrar.admit`.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -648,8 +650,8 @@ spec:
                   format: int64
                   type: integer
                 description: |-
-                  For an external agency, the highest attestation sequence number accepted for each of its Nodes. An entry is kept
-                  after its Node is deleted, so that older data cannot be replayed.
+                  For an agency that is managed elsewhere, the highest accepted sequence number of the signed data about each of
+                  its Nodes. An entry is kept after its Node is deleted, so that older data cannot be replayed.
                 maxProperties: 256
                 type: object
               observedGeneration:
@@ -737,7 +739,7 @@ spec:
                       - node
                       x-kubernetes-list-type: map
                     seat:
-                      description: The requested committee seat.
+                      description: The seat that the agency requests on the group's governance committee.
                       nullable: true
                       properties:
                         change:
@@ -766,21 +768,24 @@ spec:
                 type: array
               source:
                 description: |-
-                  The origin of the public data in use: `Manifest` for this object's spec, or `Peers` for a bundle that arrived by
-                  gossip between nodes. The data with the higher sequence number is used.
+                  The origin of the public data, such as certificates and addresses, that is in use for an agency or node: `Manifest`
+                  for this object's spec, or `Peers` for signed data that arrived by gossip between nodes. The data with the higher
+                  sequence number is used.
                 enum:
                 - Manifest
                 - Peers
                 nullable: true
                 type: string
               trust:
-                description: "For a local agency: the certificates that all of its running nodes trust and present."
+                description: |-
+                  For an agency that is managed in this namespace: digests of the certificates that all of its running nodes trust
+                  and present.
                 nullable: true
                 properties:
                   certificates:
                     description: >-
-                      SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
-                      hex digits.
+                      SHA-256 over the set of root CA certificates that the agency's nodes trust,
+                      `0x` and 64 hex digits.
                     maxLength: 66
                     minLength: 66
                     pattern: ^0x[0-9a-f]{64}$

@@ -59,8 +59,8 @@ spec:
             properties:
               allowList:
                 description: |-
-                  The accounts on the group that may receive deposits. If unset, every account may; an empty list allows none. The
-                  list does not restrict withdrawals.
+                  The accounts on the group's chain that may receive wrapped tokens for a deposit on the foreign chain. If unset,
+                  every account may; an empty list allows none. The list does not restrict withdrawals.
                 items:
                   maxLength: 42
                   minLength: 42
@@ -71,8 +71,8 @@ spec:
                 type: array
               contracts:
                 description: |-
-                  The addresses of the deployed contracts, as printed by `althing bridge deploy`. No agent runs until they are
-                  set.
+                  The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent (relayer) runs
+                  until they are set.
                 nullable: true
                 properties:
                   foreign:
@@ -85,9 +85,9 @@ spec:
                     type: string
                   founding:
                     description: |-
-                      The initial owners of the contracts that this agency trusts. Agents refuse contracts that were deployed with a
-                      lower threshold or with any other owner. It defaults to `signers` and `threshold`, so set it before you replace
-                      an initial signer or raise the threshold.
+                      The initial owners of the bridge's contracts that this agency trusts. Bridge agents (relayers) refuse contracts
+                      that were deployed with a lower threshold or with any other owner. It defaults to `signers` and `threshold`, so
+                      set it before you replace an initial signer or raise the threshold.
                     nullable: true
                     properties:
                       accounts:
@@ -124,9 +124,9 @@ spec:
                 description: The other chain of the bridge, on which the original token is locked.
                 properties:
                   chainId:
-                    description: >-
-                      The chain id that every endpoint must report. With `group`, it defaults to that
-                      group's.
+                    description: |-
+                      The chain id that every JSON-RPC endpoint of the foreign chain must report. If `group` is set, it defaults to
+                      that group's.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
@@ -169,8 +169,8 @@ spec:
                       rule: has(self.tag) != has(self.depth)
                   group:
                     description: |-
-                      The name of another Group in this namespace that serves as the foreign chain. Every local signer must have a
-                      node in it. Mutually exclusive with `endpointsSecretName`.
+                      The name of another Group in this namespace that serves as the bridge's foreign chain. Every signing agency that
+                      is managed in this namespace must have a node in it. Mutually exclusive with `endpointsSecretName`.
                     maxLength: 40
                     minLength: 1
                     nullable: true
@@ -214,8 +214,8 @@ spec:
                     type: string
                   minimum:
                     description: |-
-                      The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the
-                      agents' gas.
+                      The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the gas
+                      of the bridge agents (relayers).
                     maxLength: 38
                     minLength: 1
                     nullable: true
@@ -229,8 +229,9 @@ spec:
                 type: boolean
               reconciled:
                 description: |-
-                  Confirms that you have compared both chains after a recovery or restore of the group. The agents stop after such
-                  an event; to resume them, raise this field to the number given in the `Ready` condition. Defaults to 0.
+                  Confirms that you have compared the bridge's two chains after the group was restored, or was restarted following
+                  a permanent loss of quorum. The bridge agents (relayers) stop after such an event; to resume them, raise this
+                  field to the number given in the `Ready` condition. Defaults to 0.
                 format: int64
                 maximum: 1000000.0
                 minimum: 0.0
@@ -238,15 +239,15 @@ spec:
                 type: integer
               signers:
                 description: |-
-                  The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent. A change takes
-                  effect when `threshold` of the current signers declare it in their manifests.
+                  The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent (relayer). A change
+                  takes effect when `threshold` of the current signers declare it in their manifests.
                 items:
                   description: An agency that signs the bridge's transfers.
                   properties:
                     account:
                       description: |-
-                        The account of the agency's bridge agent, from `status.signers` of that agency's own Bridge. Required for an
-                        external agency. If set for a local agency, it must match the agent's key.
+                        The account of the agency's bridge agent (relayer), from `status.signers` of that agency's own Bridge. Required
+                        for an agency that is managed elsewhere. If set for an agency of this namespace, it must match the agent's key.
                       maxLength: 42
                       minLength: 42
                       nullable: true
@@ -260,8 +261,8 @@ spec:
                       type: string
                     endpointsSecretName:
                       description: |-
-                        The name of a Secret that overrides `foreign.endpointsSecretName` for this local agency, so that the agents do
-                        not all trust the same provider.
+                        The name of a Secret that overrides `foreign.endpointsSecretName` for this agency, if it is managed in this
+                        namespace. Use it so that the bridge agents (relayers) do not all trust the same JSON-RPC provider.
                       maxLength: 253
                       minLength: 1
                       nullable: true
@@ -321,7 +322,7 @@ spec:
               conditions:
                 description: |-
                   The conditions of the bridge. Their types are Ready, Reconciling, Stalled and InSync. Disturbed is present while
-                  an agent is working but reports a fault outside itself.
+                  a bridge agent (relayer) is working but reports a fault outside itself.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -379,15 +380,17 @@ spec:
                 type: integer
               signers:
                 description: |-
-                  The signers whose accounts are known, including local signers that were removed from the spec but not yet from
-                  the contracts.
+                  The bridge's signing agencies whose accounts are known. This includes agencies of this namespace that were
+                  removed from the spec but not yet from the contracts.
                 items:
-                  description: One signer and, for a local agency, the state of its agent.
+                  description: |-
+                    An agency that signs a bridge's transfers and, if it is managed in this namespace, the state of its bridge agent
+                    (relayer).
                   properties:
                     account:
                       description: >-
-                        The account with which the agency's agent signs transfers and pays for gas on
-                        both chains.
+                        The account with which the agency's bridge agent (relayer) signs transfers and
+                        pays for gas on both chains.
                       maxLength: 42
                       type: string
                     agency:
@@ -395,12 +398,14 @@ spec:
                       maxLength: 40
                       type: string
                     message:
-                      description: A description of the agent's problem and how to fix it.
+                      description: A description of the problem of the bridge agent (relayer), and how to fix it.
                       maxLength: 2048
                       nullable: true
                       type: string
                     reason:
-                      description: "The state of a local agency's agent: `Done` while it works, otherwise a condition reason that names the problem."
+                      description: |-
+                        The state of the agency's bridge agent (relayer), if it belongs to this namespace: `Done` while it works,
+                        otherwise a condition reason that names the problem.
                       maxLength: 63
                       nullable: true
                       type: string

@@ -92,8 +92,8 @@ spec:
                 nullable: true
                 properties:
                   admit:
-                    description: >-
-                      The external agencies whose certificate signing requests the registrar approves
+                    description: |-
+                      The agencies managed outside this namespace whose certificate signing requests the consortium's root CA approves
                       and signs.
                     items:
                       description: >-
@@ -122,18 +122,18 @@ spec:
                     - agency
                     x-kubernetes-list-type: map
                   managed:
-                    description: >-
-                      Makes the operator generate the chain key and its root certificate. Mutually
-                      exclusive with `secretName`.
+                    description: |-
+                      Makes the operator generate the key and certificate of the consortium's root CA. Mutually exclusive with
+                      `secretName`.
                     nullable: true
                     properties:
                       keys:
                         default:
                         - 1
                         description: |-
-                          The numbers of the trusted chain keys, in ascending order; initially `[1]`. To rotate the key, first set `[1,
-                          2]`: the operator generates a second key and signs with it once every node trusts it. Then set `[2]`: the first
-                          key is distrusted once no node presents a certificate issued under it. Keys are never deleted.
+                          The numbers of the trusted chain keys (root CA keys), in ascending order; initially `[1]`. To rotate the key,
+                          first set `[1, 2]`: the operator generates a second key and signs with it once every node trusts it. Then set
+                          `[2]`: the first key is distrusted once no node presents a certificate issued under it. Keys are never deleted.
                         items:
                           format: int64
                           maximum: 999.0
@@ -147,7 +147,7 @@ spec:
                           rule: self.isSorted() && self.all(k, self.exists_one(other, other == k))
                       validity:
                         default: 87600h
-                        description: The validity period of a chain certificate, such as `87600h` (ten years).
+                        description: The validity period of a root CA certificate, such as `87600h` (ten years).
                         maxLength: 32
                         minLength: 2
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
@@ -155,9 +155,9 @@ spec:
                     type: object
                   secretName:
                     description: |-
-                      The name of a Secret in this namespace with your own chain key and certificate, as `tls.key` and `tls.crt`.
-                      Replacing the pair, or naming another Secret, starts a rollover of the chain certificate. If the key is
-                      encrypted, the Secret must also hold `passphrase`.
+                      The name of a Secret in this namespace with your own key and certificate for the consortium's root CA, as
+                      `tls.key` and `tls.crt`. Replacing the pair, or naming another Secret, starts a rollover of the root
+                      certificate. If the key is encrypted, the Secret must also hold `passphrase`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -168,9 +168,9 @@ spec:
                 - message: exactly one of managed and secretName must be given
                   rule: has(self.managed) != has(self.secretName)
               revocations:
-                description: >-
-                  The registrar's signed list of revoked nodes, agencies and certificates.
-                  Entries cannot be removed.
+                description: |-
+                  The list of revoked nodes, agencies and certificates, signed by the consortium's root CA. Entries cannot be
+                  removed.
                 nullable: true
                 properties:
                   agencies:
@@ -212,8 +212,8 @@ spec:
                     type: array
                   signature:
                     description: |-
-                      The chain key's signature over the list: its values r and s, as 128 hex digits. Omit it in the registrar's
-                      namespace, where the operator signs the list.
+                      The root CA's signature over the revocation list: its values r and s, as 128 hex digits. Omit it in the
+                      namespace that holds the root CA's key, where the operator signs the list.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -380,15 +380,15 @@ spec:
                 type: object
               trust:
                 description: |-
-                  The chain certificates (root CA certificates) that this namespace trusts. A managed registrar's own certificate
-                  is trusted without being listed.
+                  The chain certificates (root CA certificates) that this namespace trusts. A certificate that the operator
+                  generates for `registrar.managed` is trusted without being listed.
                 nullable: true
                 properties:
                   certificates:
                     default: []
-                    description: >-
-                      Chain certificates in PEM, in addition to the registrar's own. There are
-                      several during a rollover.
+                    description: |-
+                      The trusted root CA certificates in PEM, in addition to that of `spec.registrar`. There are several during a
+                      rollover.
                     items:
                       maxLength: 8192
                       minLength: 64
@@ -397,7 +397,7 @@ spec:
                     type: array
                   issuing:
                     description: |-
-                      The SHA-256 fingerprint (DER) of the chain certificate that currently issues agency certificates, as 64 hex
+                      The SHA-256 fingerprint (DER) of the root CA certificate that currently issues agency certificates, as 64 hex
                       digits. Required if several certificates are trusted.
                     maxLength: 64
                     minLength: 64
@@ -406,12 +406,12 @@ spec:
                     type: string
                   waivers:
                     description: |-
-                      The agencies that a rollover of the chain certificate does not wait for, each until a deadline. Add one if its
-                      nodes do not report or do not adopt the new certificate.
+                      The agencies that a rollover of the root CA certificate does not wait for, each until a deadline. Add one if its
+                      nodes do not report which certificates they trust, or do not adopt the new one.
                     items:
-                      description: >-
-                        An agency that a rollover of the chain certificate does not wait for. Its nodes
-                        may be disconnected.
+                      description: |-
+                        Lets a rollover of the root CA certificate proceed before one agency has adopted the new certificate. That agency's
+                        nodes may be disconnected as a result.
                       properties:
                         agency:
                           description: The name of the Agency in this namespace.
@@ -420,7 +420,9 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         until:
-                          description: The time at which the waiver expires and a rollover waits for the agency again.
+                          description: >-
+                            The time from which a rollover of the root CA certificate waits for the agency
+                            again.
                           format: date-time
                           type: string
                       required:
@@ -465,7 +467,7 @@ spec:
                 nullable: true
                 type: string
               certificateNotAfter:
-                description: The expiry time of the chain certificate.
+                description: The expiry time of the consortium's root CA certificate.
                 format: date-time
                 nullable: true
                 type: string
@@ -534,7 +536,9 @@ spec:
                 nullable: true
                 type: integer
               revocations:
-                description: "In the registrar's namespace: the signed revocation list, which other namespaces copy into `spec.revocations`."
+                description: |-
+                  The signed revocation list, which other namespaces copy into `spec.revocations`. Set in the namespace that holds
+                  the root CA's key.
                 nullable: true
                 properties:
                   agencies:
@@ -576,8 +580,8 @@ spec:
                     type: array
                   signature:
                     description: |-
-                      The chain key's signature over the list: its values r and s, as 128 hex digits. Omit it in the registrar's
-                      namespace, where the operator signs the list.
+                      The root CA's signature over the revocation list: its values r and s, as 128 hex digits. Omit it in the
+                      namespace that holds the root CA's key, where the operator signs the list.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -587,9 +591,9 @@ spec:
                 - sequence
                 type: object
               trusted:
-                description: >-
-                  All trusted chain certificates in PEM, the issuing one first. Other namespaces
-                  copy them into `spec.trust.certificates`.
+                description: |-
+                  All trusted root CA certificates in PEM, the issuing one first. Other namespaces copy them into
+                  `spec.trust.certificates`.
                 items:
                   maxLength: 8192
                   type: string
@@ -597,8 +601,8 @@ spec:
                 type: array
               unknownAgencies:
                 description: |-
-                  The agencies whose bundles arrived by gossip but that have no Agency manifest in this namespace. Their data is
-                  not used.
+                  The agencies whose signed public data arrived by gossip but that have no Agency manifest in this namespace.
+                  Their data is not used.
                 items:
                   maxLength: 40
                   type: string

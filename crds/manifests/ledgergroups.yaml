@@ -154,12 +154,13 @@ spec:
                   permissions:
                     description: "The desired access control: who may read, send transactions and deploy contracts."
                     items:
-                      description: The entries that a permission should have.
+                      description: The desired list of those who hold a group's read, send or deploy permission.
                       properties:
                         allow:
                           description: |-
                             The complete list of those who get the permission, in the format of `spec.genesis.permissions`. It replaces the
-                            previous list. Administrators that stay on it keep their own lists of accounts.
+                            previous list. An `administrator/0x…` entry that stays on it keeps the further accounts that it has allowed on
+                            the chain.
                           items:
                             maxLength: 141
                             pattern: >-
@@ -423,8 +424,8 @@ spec:
                   gasLimit:
                     default: 300000000
                     description: |-
-                      The highest gas limit that a transaction may have. Governance votes and liveness attestations may need
-                      10,000,000.
+                      The highest gas limit that a transaction may have. Governance votes, and the transactions by which nodes attest
+                      that they are running, may need 10,000,000.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 10000000.0
@@ -640,8 +641,9 @@ spec:
                 type: object
               recovery:
                 description: |-
-                  The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
-                  Nodes apply it if it names their latest block. Keep the newest one: a node that fetches the ledger needs it.
+                  The document that restarts a group after it has permanently lost its quorum, created by `althing recover` and
+                  signed by the governance committee. Nodes apply it if it names their latest block. Keep the newest one: a node
+                  that fetches the ledger needs it.
                 maxLength: 131072
                 minLength: 1
                 nullable: true
@@ -661,9 +663,13 @@ spec:
             nullable: true
             properties:
               attestations:
-                description: The local agencies' signatures over the genesis hash.
+                description: >-
+                  The signatures over the genesis hash by the agencies that are managed in this
+                  namespace.
                 items:
-                  description: A local agency's signature over a group's genesis hash.
+                  description: >-
+                    The signature over a group's genesis hash by an agency that is managed in this
+                    namespace.
                   properties:
                     agency:
                       description: The name of the Agency in this namespace.
@@ -691,9 +697,9 @@ spec:
                       - signature
                       type: object
                     checkpoint:
-                      description: >-
-                        The checkpoint that the agency offers to new members, in the JSON format of
-                        `group.N.checkpoint`.
+                      description: |-
+                        The checkpoint (a trusted block that the ledger must contain) that the agency offers to new members, in the JSON
+                        format of `group.N.checkpoint`.
                       maxLength: 49152
                       nullable: true
                       type: string
@@ -709,7 +715,9 @@ spec:
               changes:
                 description: Proposed changes that have not taken effect yet.
                 items:
-                  description: A change that is voted on.
+                  description: >-
+                    The progress of the vote on a proposed change to a group's on-chain
+                    configuration.
                   properties:
                     blockedBy:
                       description: The reason why the change cannot proceed yet.
@@ -846,12 +854,14 @@ spec:
                   The current permissions on the chain. Absent if the group never had any, in which case everyone may read, send
                   transactions and deploy contracts.
                 items:
-                  description: The entries that a permission has on the chain.
+                  description: >-
+                    The current holders of a group's read, send or deploy permission, as read from
+                    the chain.
                   properties:
                     allow:
-                      description: >-
-                        The holders of the permission, not including the accounts that administrators
-                        have added to their own lists.
+                      description: |-
+                        The holders of the permission. Administrators among them can allow further accounts on the chain, which are not
+                        listed here.
                       items:
                         maxLength: 141
                         type: string
@@ -885,7 +895,9 @@ spec:
                   The signed requests for node roles or a committee seat by this namespace's agencies that cannot vote themselves.
                   Other namespaces import them into `spec.external.requests` of the Agency.
                 items:
-                  description: The requests that one agency of this namespace makes to a group.
+                  description: >-
+                    The signed requests for node roles or a committee seat that one agency of this
+                    namespace makes to a group.
                   properties:
                     agency:
                       description: The name of the Agency in this namespace.
@@ -967,7 +979,7 @@ spec:
                           - node
                           x-kubernetes-list-type: map
                         seat:
-                          description: The requested committee seat.
+                          description: The seat that the agency requests on the group's governance committee.
                           nullable: true
                           properties:
                             change:
@@ -1010,9 +1022,9 @@ spec:
                 maxItems: 256
                 type: array
               votedOut:
-                description: >-
-                  The local Nodes that the group has removed although `spec.agreed.members` does
-                  not give them the role Free.
+                description: |-
+                  The Nodes managed in this namespace that the group has removed although `spec.agreed.members` does not give them
+                  the role Free (not a member).
                 items:
                   type: string
                 maxItems: 256

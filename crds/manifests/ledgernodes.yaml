@@ -203,8 +203,8 @@ spec:
                 type: object
               external:
                 description: |-
-                  The public data of a node that runs outside this namespace, usually imported from its agency's bundle. If this
-                  field is set, the operator creates no keys and no pod for the node.
+                  The public data of a node that runs outside this namespace, usually imported from the file of manifests (bundle)
+                  that its agency exports. If this field is set, the operator creates no keys and no pod for the node.
                 nullable: true
                 properties:
                   address:
@@ -482,7 +482,9 @@ spec:
                 nullable: true
                 properties:
                   clientNamespaces:
-                    description: "Other namespaces whose pods with the label `althing.dev/client: \"true\"` may reach this port and the channel. Ignored by `althing up`."
+                    description: |-
+                      Other namespaces whose pods with the label `althing.dev/client: "true"` may reach the JSON-RPC port and the
+                      channel port (for FISCO BCOS SDKs). Ignored by `althing up`.
                     items:
                       maxLength: 63
                       minLength: 1
@@ -832,16 +834,16 @@ spec:
             nullable: true
             properties:
               address:
-                description: >-
-                  The `host:port` at which peers reach the node. For an external node, the latest
-                  accepted one.
+                description: |-
+                  The `host:port` at which peers reach the node. For a node that is managed elsewhere, the latest address that the
+                  operator has accepted.
                 maxLength: 261
                 nullable: true
                 type: string
               attestation:
-                description: >-
-                  The agency's signature over the node's public data. For an external node, the
-                  latest accepted one.
+                description: |-
+                  The agency's signature over the node's public data. For a node that is managed elsewhere, the latest signature
+                  that the operator has accepted.
                 nullable: true
                 properties:
                   sequence:
@@ -864,18 +866,22 @@ spec:
                 type: object
               blockedBy:
                 description: >-
-                  The disruption rule that blocks a pending restart or eviction, such as
-                  `QuorumFirst`.
+                  The name of the safety rule that blocks a pending restart or eviction of the
+                  node, such as `QuorumFirst`.
                 maxLength: 63
                 nullable: true
                 type: string
               certificate:
-                description: The node's certificate in PEM. For an external node, the latest accepted one.
+                description: |-
+                  The node's certificate in PEM. For a node that is managed elsewhere, the latest certificate that the operator
+                  has accepted.
                 maxLength: 16384
                 nullable: true
                 type: string
               certificateNotAfter:
-                description: "The earliest expiry time of the node's certificates: those for peers, for JSON-RPC and for the channel."
+                description: |-
+                  The earliest expiry time of the node's certificates: those for peers, for JSON-RPC and for the channel port of
+                  FISCO BCOS SDKs.
                 format: date-time
                 nullable: true
                 type: string
@@ -964,16 +970,17 @@ spec:
                 nullable: true
                 type: integer
               previousImage:
-                description: >-
-                  The image that the node ran before its last upgrade. A rollback to this image
-                  needs no canary period.
+                description: |-
+                  The image that the node ran before its last upgrade. A rollback to this image skips the canary period, in which
+                  a single node tries an image first.
                 maxLength: 512
                 nullable: true
                 type: string
               source:
                 description: |-
-                  The origin of the public data in use: `Manifest` for this object's spec, or `Peers` for a bundle that arrived by
-                  gossip between nodes. The data with the higher sequence number is used.
+                  The origin of the public data, such as certificates and addresses, that is in use for an agency or node: `Manifest`
+                  for this object's spec, or `Peers` for signed data that arrived by gossip between nodes. The data with the higher
+                  sequence number is used.
                 enum:
                 - Manifest
                 - Peers

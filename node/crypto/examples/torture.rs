@@ -40,7 +40,7 @@ fn main() -> ExitCode {
             if index >= count {
                 return;
             }
-            if index % STEP == 0 && index > 0 {
+            if index.is_multiple_of(STEP) && index > 0 {
                 println!("{index} after {:.0} s", start.elapsed().as_secs_f64());
             }
             match catch_unwind(AssertUnwindSafe(|| cases.try_case(first.wrapping_add(index)))) {

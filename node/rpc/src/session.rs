@@ -30,7 +30,7 @@ use crate::types::{Arguments, check_shape};
 /// A handler's return value: the result as serialised JSON, or an error.
 pub(crate) type Answer = Result<Box<RawValue>, RpcError>;
 
-/// State common to all connections of a listener.
+/// State common to all connections of the RPC server.
 pub(crate) struct ListenerContext {
     pub(crate) node: Arc<dyn NodeBackend>,
     /// The server's limits on size, time and concurrency.

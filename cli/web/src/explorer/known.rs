@@ -207,8 +207,8 @@ impl Memory {
             let Some(&(transaction, name, version)) = registration else {
                 continue;
             };
-            bytes = bytes + transaction.input_bytes as usize;
-            count = count + 1;
+            bytes += transaction.input_bytes as usize;
+            count += 1;
             let mut interface = None;
             if bytes <= REGISTERED_BYTES_MAX && count <= FETCHED_MAX {
                 interface = self.registered(chain, transaction.hash).await?;

@@ -125,7 +125,7 @@ impl Sweep {
             self.stretch.from.clone_from(&self.next);
         }
         if is_finished {
-            self.column = self.column + 1;
+            self.column += 1;
             self.next = Vec::new();
             self.stretch = Stretch::default();
         }

@@ -158,8 +158,8 @@ pub(super) fn frames(transactions: &[Carried]) -> impl Iterator<Item = &[Carried
     let mut bytes = 0;
     let mut count = 0;
     transactions.chunk_by(move |last, _| {
-        bytes = bytes + last.raw.len() + WRAPPING_BYTES;
-        count = count + 1;
+        bytes += last.raw.len() + WRAPPING_BYTES;
+        count += 1;
         let has_room = bytes < FRAME_BYTES && count < FRAME_TRANSACTIONS_MAX;
         if !has_room {
             bytes = 0;

@@ -165,8 +165,10 @@ mod tests {
                 }),
             ),
         ] {
-            let mut config = GroupConfig::default();
-            config.min_block_generation_ms = pause_ms;
+            let mut config = GroupConfig {
+                min_block_generation_ms: pause_ms,
+                ..GroupConfig::default()
+            };
             config.tx_pool.expiration_seconds = seconds;
             assert_eq!(chain(sealers).check_group(&config).err(), expected);
         }
@@ -179,8 +181,10 @@ mod tests {
             step_ms: Some(step_ms),
             ..chain(4)
         };
-        let mut config = GroupConfig::default();
-        config.min_block_generation_ms = 7_000;
+        let mut config = GroupConfig {
+            min_block_generation_ms: 7_000,
+            ..GroupConfig::default()
+        };
         config.tx_pool.expiration_seconds = 6;
         assert_eq!(aura.check_group(&config), Ok(()));
         config.tx_pool.expiration_seconds = 5;
