@@ -90,7 +90,7 @@ pub trait Backend: Send + Sync {
     fn platform(&self) -> Platform;
 
     /// Returns how long a node may take to respond.
-    fn patience(&self) -> Duration;
+    fn timeout(&self) -> Duration;
 
     /// Returns the default peer-to-peer port of the first node.
     fn first_port(&self) -> u16;

@@ -163,8 +163,8 @@ impl ClusterBackend {
         }
         let snapshot = self.snapshot();
         let (answers, agents) = tokio::join!(
-            reports::fetch_through(&self.tunnels, &snapshot, self.patience()),
-            crate::agents::fetch(&self.tunnels, &snapshot, self.patience())
+            reports::fetch_through(&self.tunnels, &snapshot, self.timeout()),
+            crate::agents::fetch(&self.tunnels, &snapshot, self.timeout())
         );
         let mut observation = reports::observation(&snapshot, answers);
         observation.agents = agents;
@@ -231,9 +231,9 @@ impl ClusterBackend {
         path: &str,
         request: &Value,
     ) -> anyhow::Result<Value> {
-        let connect = Box::pin(self.connect_rpc(node, endpoint, self.patience()));
+        let connect = Box::pin(self.connect_rpc(node, endpoint, self.timeout()));
         let sent = self.tunnels.send((node, endpoint), connect, path, Some(request));
-        parse(node, within(self.patience(), sent).await)
+        parse(node, within(self.timeout(), sent).await)
     }
 
     /// Sends a JSON-RPC request to a node as an administrator of its agency. It uses a new connection, so that no retry
@@ -250,11 +250,11 @@ impl ClusterBackend {
         &self,
         node: &NodeName,
         endpoint: Endpoint,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Connection, Unreachable> {
         let port = self.running().remove(node);
         let port = port.ok_or_else(|| Unreachable::Stopped("it does not run".to_owned()))?;
-        let (forward, stream) = self.tunnels.open(node, port, patience).await?;
+        let (forward, stream) = self.tunnels.open(node, port, timeout).await?;
         let snapshot = self.snapshot();
         let identity = snapshot.manifests.rpc_identity(node);
         let trust = match self.purpose {
@@ -298,7 +298,7 @@ impl Backend for ClusterBackend {
         Platform::Cluster
     }
 
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         if self.purpose == Purpose::Web {
             PAGE_TIMEOUT
         } else {

@@ -138,7 +138,7 @@ async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
         .is_none_or(|value| value != "true")
         .then(|| {
             let why = format!("the namespace lacks the label {KEEP_LABEL}, by which the API server refuses that");
-            Finding::warning(namespace, Symptom::NamespaceUnprotected, why, &command).mended_by(&command)
+            Finding::warning(namespace, Symptom::NamespaceUnprotected, why, &command).fixed_by(&command)
         })
 }
 
@@ -155,7 +155,7 @@ fn examine_pod(snapshot: &NamespaceSnapshot, node: &NodeName, answer: &Answer) -
         Err(Unreachable::Stopped(why)) => {
             let command = format!("kubectl althing why Node/{node} -n {namespace}");
             let advice = format!("if it does not start by itself, {command} names the cause");
-            Some(Finding::problem(location, Symptom::NotRunning, why, advice).mended_by(command))
+            Some(Finding::problem(location, Symptom::NotRunning, why, advice).fixed_by(command))
         }
         Err(why) => Some(Finding::warning(
             location,

@@ -42,14 +42,14 @@ pub(crate) async fn fetch_all(client: &Client, snapshot: &NamespaceSnapshot) -> 
 }
 
 /// Fetches the status and metrics of the namespace's nodes concurrently over `tunnels`, allowing each the time
-/// `patience`. A node without a running pod is reported as unreachable.
-pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, patience: Duration) -> Answers {
+/// `timeout`. A node without a running pod is reported as unreachable.
+pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, timeout: Duration) -> Answers {
     let requests = endpoints(snapshot).into_iter().map(|(node, endpoint)| async move {
         let answer = match snapshot.pods.get(&node) {
             None if !snapshot.read_errors.is_empty() => Err(Unreachable::NoTunnel("its pod cannot be read".to_owned())),
             None => Err(Unreachable::Stopped("it has no pod".to_owned())),
             Some(pod) if !pod.is_running => Err(Unreachable::Stopped("its pod does not run".to_owned())),
-            Some(_) => within(patience, fetch_one(tunnels, &node, endpoint.ports.metrics, patience)).await,
+            Some(_) => within(timeout, fetch_one(tunnels, &node, endpoint.ports.metrics, timeout)).await,
         };
         (node, answer.unwrap_or_else(Answer::silent))
     });
@@ -57,16 +57,16 @@ pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapsho
 }
 
 pub(crate) async fn within<T>(
-    patience: Duration,
+    timeout: Duration,
     request: impl Future<Output = Result<T, Unreachable>>,
 ) -> Result<T, Unreachable> {
-    let answer = tokio::time::timeout(patience, request).await;
-    answer.map_err(|_| Unreachable::NoAnswer(format!("no answer within {} s", patience.as_secs())))?
+    let answer = tokio::time::timeout(timeout, request).await;
+    answer.map_err(|_| Unreachable::NoAnswer(format!("no answer within {} s", timeout.as_secs())))?
 }
 
-async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, patience: Duration) -> Result<Answer, Unreachable> {
-    let metrics = get(tunnels, node, port, "/metrics", patience).await?;
-    let status = get(tunnels, node, port, "/status", patience).await?;
+async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, timeout: Duration) -> Result<Answer, Unreachable> {
+    let metrics = get(tunnels, node, port, "/metrics", timeout).await?;
+    let status = get(tunnels, node, port, "/status", timeout).await?;
     Ok(Answer {
         report: serde_json::from_str(&status)
             .map_err(|error| no_answer(anyhow::Error::new(error).context("read /status"))),
@@ -79,10 +79,10 @@ pub(crate) async fn get(
     node: &impl InPod,
     port: u16,
     path: &str,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<String, Unreachable> {
     let connect = Box::pin(async {
-        let (forward, stream) = tunnels.open(node, port, patience).await?;
+        let (forward, stream) = tunnels.open(node, port, timeout).await?;
         Connection::over(stream, "localhost", forward).await.map_err(no_answer)
     });
     tunnels.send((node, Endpoint::Metrics), connect, path, None).await

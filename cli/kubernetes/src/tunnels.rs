@@ -95,13 +95,13 @@ impl Tunnels {
         }
     }
 
-    /// Opens a port-forward to `port` of a pod, and returns its guard and its stream. `patience` is the time limit of
+    /// Opens a port-forward to `port` of a pod, and returns its guard and its stream. `timeout` is the time limit of
     /// the whole request, of which this step may use two thirds.
     pub(crate) async fn open(
         &self,
         node: &dyn InPod,
         port: u16,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<(Forward, impl AsyncRead + AsyncWrite + Unpin + Send + use<>), Unreachable> {
         let forbidden = || Unreachable::Forbidden(Gap::PortForward.to_string());
         let refused = || self.refused.lock().unwrap_or_else(PoisonError::into_inner);
@@ -111,7 +111,7 @@ impl Tunnels {
         }
         // Time out before the whole request does, because that timeout would be blamed on the node instead of the API
         // server.
-        let limit = patience * 2 / 3;
+        let limit = timeout * 2 / 3;
         let ports = [port];
         let Ok(opened) = tokio::time::timeout(limit, self.pods.portforward(&pod, &ports)).await else {
             return Err(Unreachable::NoTunnel(format!(

@@ -28,7 +28,7 @@ impl Backend for LocalBackend {
         Platform::Machine
     }
 
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         rpc::TIMEOUT
     }
 

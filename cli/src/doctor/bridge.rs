@@ -75,7 +75,7 @@ fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &Si
         why,
         advice,
     )
-    .mended_by(UP)
+    .fixed_by(UP)
 }
 
 /// Reports a problem if suspending some, but not all, of this namespace's bridge agents (relayers) has left the bridge

@@ -70,7 +70,7 @@ impl Finding {
 
     /// Appends a shell command to those that the user can run to follow the finding's advice.
     #[must_use]
-    pub fn mended_by(mut self, command: impl Into<String>) -> Self {
+    pub fn fixed_by(mut self, command: impl Into<String>) -> Self {
         self.commands.push(command.into());
         self
     }

@@ -45,7 +45,7 @@ fn outside<'a>(
             _ => return None,
         };
         let why = "it is neither sealer nor observer, so it gets no new blocks and serves no clients of the group";
-        Some(Finding::warning(format!("{}, group {}", node.name, group.id), what, why, advice).mended_by(command))
+        Some(Finding::warning(format!("{}, group {}", node.name, group.id), what, why, advice).fixed_by(command))
     })
 }
 
@@ -64,7 +64,7 @@ fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
         );
         let mut hosts = status.hosts(group.id);
         if hosts.any(|(node, member)| member.role == ChainRole::Sealer && !node.state.is_running()) {
-            finding.mended_by(UP)
+            finding.fixed_by(UP)
         } else {
             finding
         }

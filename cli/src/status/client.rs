@@ -156,9 +156,9 @@ impl StatusClient {
             }
             outcome
         };
-        let patience = self.backend.patience();
-        let answer = tokio::time::timeout(patience, attempts).await;
-        answer.map_err(|_| anyhow!("no answer within {} s", patience.as_secs()))?
+        let timeout = self.backend.timeout();
+        let answer = tokio::time::timeout(timeout, attempts).await;
+        answer.map_err(|_| anyhow!("no answer within {} s", timeout.as_secs()))?
     }
 
     /// Posts a JSON-RPC request or batch to the group's most up-to-date member (`GroupState::source`), and returns the

@@ -52,7 +52,7 @@ impl Backend for FakeBackend {
         Platform::Machine
     }
 
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         Duration::from_secs(1)
     }
 

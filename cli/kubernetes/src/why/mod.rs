@@ -102,7 +102,7 @@ pub(crate) async fn findings(
                 one.unblock.unwrap_or_default(),
             );
             let command = format!("kubectl althing why {} -n {}", one.object, one.namespace);
-            (subject, finding.mended_by(command))
+            (subject, finding.fixed_by(command))
         });
     problems.collect()
 }

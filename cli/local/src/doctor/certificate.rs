@@ -33,7 +33,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, now: Timestamp) -> Vec<Findin
     );
     let with_command = |finding: Finding| match finding.symptom {
         Symptom::CertificateNotYetValid { .. } | Symptom::ForeignKey => finding,
-        _ => finding.mended_by(UP),
+        _ => finding.fixed_by(UP),
     };
     findings.into_iter().map(with_command).collect()
 }

@@ -51,7 +51,7 @@ pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found
             } else {
                 Finding::warning(&recorded.object, symptom, why, advice)
             };
-            findings.push(finding.mended_by(UP));
+            findings.push(finding.fixed_by(UP));
         }
     }
     findings

@@ -42,7 +42,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
         what,
         why,
         "restore the file (althing up writes the recorded one); block 0 wins and nothing has changed. A genesis never changes: a different one is a new group",
-    ).mended_by(UP))
+    ).fixed_by(UP))
 }
 
 /// Returns the fields in which the genesis `file` differs from the group's recorded genesis. Fails if either cannot be

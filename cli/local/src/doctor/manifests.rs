@@ -15,11 +15,11 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
         let stalled = status.condition(ConditionType::Stalled);
         findings.extend(stalled.filter(|it| it.reason == Reason::InvalidSpec).map(|refusal| {
             let advice = "correct the field, then althing up";
-            Finding::problem(&status.object, Symptom::ManifestRefused, &refusal.message, advice).mended_by(UP)
+            Finding::problem(&status.object, Symptom::ManifestRefused, &refusal.message, advice).fixed_by(UP)
         }));
         findings.extend(status.notes().map(|notes| {
             let advice = "change the manifest, then althing up";
-            Finding::warning(&status.object, Symptom::PartlyApplied, notes, advice).mended_by(UP)
+            Finding::warning(&status.object, Symptom::PartlyApplied, notes, advice).fixed_by(UP)
         }));
         findings.extend(status.condition(ConditionType::WellKnownKey).map(|found| {
             let advice =
@@ -35,7 +35,7 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
                     let command = format!("althing recover {} --recorded", status.object.name());
                     let advice = format!("put the output of {command} into spec.recovery, then althing up");
                     Finding::problem(&status.object, Symptom::RecoveryMissing, &missing.message, advice)
-                        .mended_by(command)
+                        .fixed_by(command)
                 }),
         );
     }

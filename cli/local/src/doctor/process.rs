@@ -41,7 +41,7 @@ fn refuses_clients(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
             "look for a program that holds its connections ({command}) and stop it; the node's groups continue meanwhile"
         ),
     );
-    Some(finding.mended_by(command))
+    Some(finding.fixed_by(command))
 }
 
 fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
@@ -74,7 +74,7 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
             "althing up starts it; keys and data are kept",
         )
     };
-    findings.push(Finding::problem(snapshot.name(), Symptom::NotRunning, why, advice).mended_by(UP));
+    findings.push(Finding::problem(snapshot.name(), Symptom::NotRunning, why, advice).fixed_by(UP));
     findings
 }
 
@@ -86,7 +86,7 @@ fn silent(snapshot: &NodeSnapshot<'_>, pid: u32) -> Finding {
         unreachable.map_or("its /readyz gives no answer", |it| it.message()),
         format!("it may still be opening its data; if it stays so, stop it (kill {pid}) and run althing up again"),
     );
-    finding.mended_by(format!("kill {pid}")).mended_by(UP)
+    finding.fixed_by(format!("kill {pid}")).fixed_by(UP)
 }
 
 /// Reports a node that is connected to none of the peers in its `nodes.json`.
@@ -131,7 +131,7 @@ pub(super) fn stopped_groups(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
                 "althing console startGroup {node} {group}; a removed group needs recoverGroup {node} {group} first"
             ),
         )
-        .mended_by(format!("althing console startGroup {node} {group}"))
+        .fixed_by(format!("althing console startGroup {node} {group}"))
     });
     found.collect()
 }
