@@ -1,6 +1,7 @@
 //! Access to one namespace, on this machine or on a cluster, with the permissions of the user.
 //!
 //! A [`Backend`] only performs input and output. Decisions belong in the commands, so that both programs follow the same rules.
+//! The exception is [`Backend::examine`], which runs the checks of `doctor` that apply to only one platform.
 
 use std::path::Path;
 use std::pin::Pin;

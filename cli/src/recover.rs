@@ -64,18 +64,26 @@ pub struct RecoverArgs {
     force: bool,
 }
 
+impl RecoverArgs {
+    /// Returns whether the safety checks apply: the command creates or signs a document, and is not forced.
+    const fn needs_safety_checks(&self) -> bool {
+        let creates_or_signs = !self.recorded && (self.documents.is_empty() || !self.agencies.is_empty());
+        creates_or_signs && !self.force
+    }
+}
+
 /// A local node that still has the group's ledger: its name, the governance state that it reports, and the hash of its
 /// newest block.
 type Survivor = (NodeName, ChainView, B256);
 
 /// Returns the running member of a group that has the most blocks, or `None` if there is none.
 ///
-/// Unless `is_forced`, a running member that does not report its state is an error. It may have reported later blocks
+/// Unless `only_warns`, a running member that does not report its state is an error. It may have reported later blocks
 /// to clients, which restarting the group from an earlier block would discard.
 async fn newest_survivor(
     backend: &dyn Backend,
     group: &GroupName,
-    is_forced: bool,
+    only_warns: bool,
 ) -> anyhow::Result<Option<Survivor>> {
     let mut survivors = vec![];
     for RunningNode { name, groups, .. } in backend.inventory()?.running {
@@ -87,7 +95,9 @@ async fn newest_survivor(
             .await;
         match answer.and_then(|it| Ok((rpc::parse_state(&it)?, rpc::parse_hash(&it)?))) {
             Ok((state, hash)) => survivors.push((name, state, hash)),
-            Err(_) if is_forced => {}
+            Err(error) if only_warns => output::line_to_stderr(&format!(
+                "warning: Node {name} runs and may have the newest block: {error:#}"
+            )),
             Err(error) => {
                 bail!("Node {name} runs and may have the newest block; --force continues without it: {error:#}")
             }
@@ -143,8 +153,7 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
         merge(&options.documents, context.genesis.genesis.cryptography)?
     };
     context.check(&document)?;
-    // Checking an existing document without signing it is always allowed.
-    if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
+    if options.needs_safety_checks() {
         check_preconditions(backend, &document, context.survivor.1.governance.fault_model()).await?;
     }
     for agency in &options.agencies {
@@ -259,7 +268,7 @@ impl RecoveryContext {
     async fn fetch(backend: &dyn Backend, options: &RecoverArgs) -> anyhow::Result<Self> {
         let group = GroupName::new(options.group.clone())?;
         let index = backend.inventory()?.index;
-        let survivor = newest_survivor(backend, &group, options.force).await?;
+        let survivor = newest_survivor(backend, &group, !options.needs_safety_checks()).await?;
         let survivor = survivor.with_context(|| {
             format!(
                 "no running node of {} answers for group {group}; {}",
@@ -328,11 +337,11 @@ impl RecoveryContext {
             (Some(id), _) => Ok(*id),
             (None, Ok(id)) => Ok(id),
             (None, Err(_)) => {
-                let index: Vec<_> = self.index.nodes.keys().map(NodeName::as_str).collect();
+                let names: Vec<_> = self.index.nodes.keys().map(NodeName::as_str).collect();
                 bail!(
                     "--sealers {text}: no Node of {} and no nodeID of 128 hex digits; the Nodes here are {}",
                     self.index.namespace,
-                    index.join(", ")
+                    names.join(", ")
                 )
             }
         }
@@ -359,11 +368,11 @@ impl RecoveryContext {
             .iter()
             .find(|agency| agency.as_str() == name)
             .with_context(|| {
-                let index: Vec<_> = agencies.iter().map(AgencyName::as_str).collect();
+                let names: Vec<_> = agencies.iter().map(AgencyName::as_str).collect();
                 format!(
                     "--as {name}: no governance key of it is in {}; there are {}",
                     self.index.namespace,
-                    index.join(", ")
+                    names.join(", ")
                 )
             })?;
         let key = backend.governance_key(agency).await?;
@@ -571,5 +580,21 @@ mod tests {
         // The silent nodes are not members of this group.
         let other = GroupName::new("group-2").unwrap();
         assert_eq!(newest_survivor(&backend, &other, false).await.unwrap(), None);
+    }
+
+    #[test]
+    fn safety_checks_apply_only_to_creating_and_signing() {
+        for (flags, expected) in [
+            ("--recorded", false),
+            ("--document f", false),
+            ("--document f --as a", true),
+            ("--sealers n", true),
+            ("--sealers n --force", false),
+        ] {
+            let command = RecoverArgs::augment_args(clap::Command::new("recover"));
+            let matches = command.try_get_matches_from(format!("recover group-1 {flags}").split(' '));
+            let options: RecoverArgs = clap::FromArgMatches::from_arg_matches(&matches.unwrap()).unwrap();
+            assert_eq!(options.needs_safety_checks(), expected, "{flags}");
+        }
     }
 }

@@ -36,7 +36,7 @@ use crate::index::index;
 use crate::reports::{self, within};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
-use crate::tunnels::{Endpoint, Tunnels, exchange, no_answer};
+use crate::tunnels::{Endpoint, RequestError, Tunnels, exchange, no_answer};
 use crate::{doctor, exec};
 
 /// How long a node may take to respond to a request of the web console.
@@ -430,8 +430,11 @@ async fn read_one(client: &Client, scope: &Scope) -> anyhow::Result<NamespaceSna
     first.with_context(|| format!("no consortium, agency, group or node in {scope}"))
 }
 
-fn parse(node: &NodeName, answer: Result<String, Unreachable>) -> anyhow::Result<Value> {
-    let text = answer.map_err(|unreachable| anyhow!("ask Node {node}: {}", unreachable.message()))?;
+fn parse(node: &NodeName, answer: Result<String, RequestError>) -> anyhow::Result<Value> {
+    let text = answer.map_err(|error| match error {
+        RequestError::Unreachable(cause) => anyhow!("ask Node {node}: {}", cause.message()),
+        RequestError::Http(error) => anyhow!(error).context(format!("ask Node {node}")),
+    })?;
     serde_json::from_str(&text).with_context(|| format!("read the answer of Node {node}"))
 }
 
@@ -570,5 +573,13 @@ mod tests {
     async fn a_node_of_another_chain_is_not_asked() {
         let error = ask(&chain().pem(), &chain(), None).await.unwrap_err();
         assert!(error.to_string().contains("certificate"), "{error}");
+    }
+
+    #[test]
+    fn oversized_response_keeps_its_cause() {
+        use althing_client::http::Error::TooLarge;
+        let failure = RequestError::Http(TooLarge { limit: 1 });
+        let error = parse(&NodeName::new("node-0").unwrap(), Err(failure)).unwrap_err();
+        assert!(matches!(error.downcast_ref(), Some(TooLarge { .. })));
     }
 }

@@ -89,7 +89,7 @@ impl Program for Cluster {
             output::line_to_stderr(&format!("no consortium, agency, group or node in {scope}"));
         }
         let snapshots: Vec<_> = self.opened.borrow().iter().map(|it| (*it.snapshot()).clone()).collect();
-        Ok(warnings::print(client, &snapshots).await)
+        Ok(warnings::print(client, &snapshots, statuses).await)
     }
 
     fn without_nodes(&self) -> anyhow::Result<String> {

@@ -1,11 +1,13 @@
 //! The checks that `doctor` adds on a cluster: the operator, the conditions of objects, and the nodes' pods and volumes.
 
-use althing_cli::doctor::{Finding, Symptom};
+use althing_bridge_types::Cause;
+use althing_cli::doctor::{Finding, Subject, Symptom};
 use althing_cli::metrics::{Sample, named};
 use althing_cli::status::{Answer, Answers, Unreachable};
 use althing_crds::KEEP_LABEL;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
+use althing_operator::group_id;
 use althing_operator::manifest::status;
 use althing_operator::name::NodeName;
 use althing_operator::status::{ConditionType, ObjectRef, Reason};
@@ -54,24 +56,22 @@ pub(crate) async fn examine(
 
 /// Returns whether `finding`, which comes from the platform-independent checks, concerns `object` or a part of it.
 fn is_about(snapshot: &NamespaceSnapshot, finding: &Finding, object: &ObjectRef) -> bool {
-    let manifests = &snapshot.manifests;
-    let name = match object {
-        ObjectRef::Node(name) => name.to_string(),
-        ObjectRef::Group(name) => format!("group {}", manifests.groups.get(name).map_or(0, |it| it.spec.group_id)),
-        other => other.to_string(),
-    };
-    let rest = finding
-        .location
-        .strip_prefix(&format!("{} {name}", manifests.namespace));
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([',', ' ']))
+    match (&finding.location.subject, object) {
+        (Subject::Object(it), _) => it == object,
+        (Subject::Group(id), ObjectRef::Group(name)) => {
+            snapshot.manifests.groups.get(name).and_then(group_id) == Some(*id)
+        }
+        (Subject::Agents { bridge, .. }, ObjectRef::Bridge(name)) => bridge == name,
+        (subject, ObjectRef::Node(name)) => subject.node_name() == Some(name.as_str()),
+        _ => false,
+    }
 }
 
 /// Returns whether two `doctor` findings about one object report the same problem. `condition` comes from a Kubernetes
 /// status condition, and `shared` from the platform-independent checks.
 fn repeats(condition: &Finding, shared: &Finding) -> bool {
     let Symptom::Condition {
-        reason: Some(reason),
-        message,
+        reason: Some(reason), ..
     } = &condition.symptom
     else {
         return condition.symptom == shared.symptom;
@@ -83,11 +83,26 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
         Symptom::SealersShareStore { .. } => *reason == Reason::SealersShareStore,
         Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
         Symptom::ConsensusStalled => *reason == Reason::ConsensusStalled,
-        // The operator quotes the agents in the conditions of their Bridge.
-        Symptom::Agent { .. } => message.contains(&shared.why),
+        Symptom::Agent { cause } => *reason == reason_of(cause),
         _ => false,
     };
     has_same_cause && shared.severity <= condition.severity
+}
+
+/// Returns the reason under which the operator records an agent's problem in the conditions of its Bridge.
+const fn reason_of(cause: Cause) -> Reason {
+    match cause {
+        Cause::Deficit => Reason::Deficit,
+        Cause::Unreconciled => Reason::Unreconciled,
+        Cause::WrongContracts => Reason::WrongContracts,
+        Cause::BadConfig | Cause::WrongChain => Reason::WrongEndpoints,
+        Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Reason::EndpointsFail,
+        Cause::CatchingUp => Reason::Progressing,
+        Cause::NotASigner => Reason::NotASigner,
+        Cause::NoGas => Reason::NoGas,
+        Cause::TransactionsStuck | Cause::Undeliverable => Reason::TransfersStuck,
+        Cause::FalseSignature => Reason::FalseSignature,
+    }
 }
 
 /// Returns a warning, with its object, for each status condition in the namespace that reports a risk.
@@ -95,7 +110,7 @@ fn notes(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (ObjectRef, Findi
     warnings::notes(&snapshot.manifests)
         .into_iter()
         .map(|(object, condition)| {
-            let location = format!("{} {object}", snapshot.manifests.namespace);
+            let location = Subject::Object(object.clone());
             let advice = why::remedy(condition.reason);
             let finding = match (Some(condition.reason), condition.message) {
                 (Some(Reason::NoFaultTolerated), message) => {
@@ -109,27 +124,28 @@ fn notes(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (ObjectRef, Findi
 
 async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
     let namespace = snapshot.manifests.namespace.as_str();
+    let subject = || Subject::Namespace(snapshot.manifests.namespace.clone());
     let advice = warnings::advice(namespace);
     let operator = match warnings::operator(client, namespace).await {
         OperatorStatus::Leading => None,
-        OperatorStatus::Absent(why) => Some(Finding::problem(namespace, Symptom::NoOperator, why, advice)),
+        OperatorStatus::Absent(why) => Some(Finding::problem(subject(), Symptom::NoOperator, why, advice)),
         OperatorStatus::Refusing(why) => Some(Finding::problem(
-            namespace,
+            subject(),
             Symptom::OperatorRefuses,
             why,
             "see docs/operations/platform.md",
         )),
-        OperatorStatus::Unknown(why) => Some(Finding::warning(namespace, Symptom::OperatorUnknown, why, advice)),
+        OperatorStatus::Unknown(why) => Some(Finding::warning(subject(), Symptom::OperatorUnknown, why, advice)),
     };
     operator
         .into_iter()
-        .chain(unprotected(client, namespace).await)
+        .chain(unprotected(client, namespace, subject()).await)
         .collect()
 }
 
 /// Warns if the namespace lacks the label that protects it from deletion. Returns `None` if it has the label, or if the
 /// user may not read the Namespace object.
-async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
+async fn unprotected(client: &Client, namespace: &str, subject: Subject) -> Option<Finding> {
     let found = Api::<Namespace>::all(client.clone()).get(namespace).await.ok()?;
     let command = format!("kubectl label namespace {namespace} {KEEP_LABEL}=true");
     found
@@ -138,7 +154,7 @@ async fn unprotected(client: &Client, namespace: &str) -> Option<Finding> {
         .is_none_or(|value| value != "true")
         .then(|| {
             let why = format!("the namespace lacks the label {KEEP_LABEL}, by which the API server refuses that");
-            Finding::warning(namespace, Symptom::NamespaceUnprotected, why, &command).fixed_by(&command)
+            Finding::warning(subject, Symptom::NamespaceUnprotected, why, &command).fixed_by(&command)
         })
 }
 
@@ -149,14 +165,16 @@ fn examine_pod(snapshot: &NamespaceSnapshot, node: &NodeName, answer: &Answer) -
         return None;
     }
     let namespace = &snapshot.manifests.namespace;
-    let location = format!("{namespace} {node}");
+    let location = Subject::node(node);
     match &answer.report {
-        Ok(_) => volume_filling(&location, &answer.samples),
+        Ok(_) => volume_filling(node.as_str(), &answer.samples),
         Err(Unreachable::Stopped(why)) => {
             let command = format!("kubectl althing why Node/{node} -n {namespace}");
             let advice = format!("if it does not start by itself, {command} names the cause");
             Some(Finding::problem(location, Symptom::NotRunning, why, advice).fixed_by(command))
         }
+        // The shared checks report a node that does not respond.
+        Err(Unreachable::NoAnswer(_)) => None,
         Err(why) => Some(Finding::warning(
             location,
             Symptom::Unexamined,
@@ -171,7 +189,12 @@ fn volume_filling(node: &str, metrics: &[Sample]) -> Option<Finding> {
     let free = value("althing_data_free_bytes")? / value("althing_data_size_bytes")?;
     (free < FREE_MIN).then(|| {
         let why = format!("{:.0} % of it are free", free * 100.0);
-        Finding::warning(node, Symptom::VolumeFilling, why, "raise spec.storage.size of the Node")
+        Finding::warning(
+            Subject::node(node),
+            Symptom::VolumeFilling,
+            why,
+            "raise spec.storage.size of the Node",
+        )
     })
 }
 
@@ -203,7 +226,7 @@ mod tests {
 
     #[test]
     fn condition_is_left_out_only_for_the_same_object_and_cause() {
-        let shared = Finding::problem("trade node-10, group 1", Symptom::Fenced, "", "");
+        let shared = Finding::problem(Subject::member("node-10", 1), Symptom::Fenced, "", "");
         let concerns = |node| is_about(&healthy().0, &shared, &ObjectRef::Node(node_name(node)));
         assert_eq!([10, 1].map(concerns), [true, false]);
         let is_repeated = |reason| {
@@ -211,8 +234,26 @@ mod tests {
                 reason: Some(reason),
                 message: String::new(),
             };
-            repeats(&Finding::problem("", symptom, "", ""), &shared)
+            repeats(&Finding::problem(Subject::node("node-10"), symptom, "", ""), &shared)
         };
         assert_eq!([Reason::Fenced, Reason::InvalidSpec].map(is_repeated), [true, false]);
+    }
+
+    #[test]
+    fn problem_of_an_agent_is_matched_by_its_cause() {
+        let finding = |symptom| Finding::problem(Subject::node("a"), symptom, "current words", "");
+        let condition = finding(Symptom::Condition {
+            reason: Some(Reason::NoGas),
+            message: "earlier words".to_owned(),
+        });
+        let is_repeated = |cause| repeats(&condition, &finding(Symptom::Agent { cause }));
+        assert_eq!([Cause::NoGas, Cause::Deficit].map(is_repeated), [true, false]);
+    }
+
+    #[test]
+    fn only_a_hidden_node_is_unexamined() {
+        let symptom = |why| examine_pod(&healthy().0, &node_name(0), &Answer::silent(why)).map(|it| it.symptom);
+        assert_eq!(symptom(Unreachable::NoTunnel(String::new())), Some(Symptom::Unexamined));
+        assert_eq!(symptom(Unreachable::NoAnswer(String::new())), None);
     }
 }

@@ -56,10 +56,10 @@ pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapsho
     join_all(requests.collect::<Vec<_>>()).await.into_iter().collect()
 }
 
-pub(crate) async fn within<T>(
+pub(crate) async fn within<T, E: From<Unreachable>>(
     timeout: Duration,
-    request: impl Future<Output = Result<T, Unreachable>>,
-) -> Result<T, Unreachable> {
+    request: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
     let answer = tokio::time::timeout(timeout, request).await;
     answer.map_err(|_| Unreachable::NoAnswer(format!("no answer within {} s", timeout.as_secs())))?
 }
@@ -85,7 +85,7 @@ pub(crate) async fn get(
         let (forward, stream) = tunnels.open(node, port, timeout).await?;
         Connection::over(stream, "localhost", forward).await.map_err(no_answer)
     });
-    tunnels.send((node, Endpoint::Metrics), connect, path, None).await
+    Ok(tunnels.send((node, Endpoint::Metrics), connect, path, None).await?)
 }
 
 /// Combines a namespace's objects and its nodes' responses into an `Observation`, without I/O. The bridge agents, and

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
 use althing_cli::status::{Gap, Unreachable};
-use althing_client::http::Connection;
+use althing_client::http::{self, Connection};
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;
 use hyper::StatusCode;
@@ -69,16 +69,40 @@ impl Drop for Forward {
     }
 }
 
+/// The reason why a request to a pod failed.
+#[derive(Debug)]
+pub(crate) enum RequestError {
+    /// No connection could be opened, or the time limit passed.
+    Unreachable(Unreachable),
+    /// The request failed on an open connection.
+    Http(http::Error),
+}
+
+impl From<Unreachable> for RequestError {
+    fn from(cause: Unreachable) -> Self {
+        Self::Unreachable(cause)
+    }
+}
+
+impl From<RequestError> for Unreachable {
+    fn from(error: RequestError) -> Self {
+        match error {
+            RequestError::Unreachable(cause) => cause,
+            RequestError::Http(error) => no_answer(error),
+        }
+    }
+}
+
 /// Sends a POST of `body`, or a GET if there is none. Returns the body of the response, whatever its status.
 pub(crate) async fn exchange(
     connection: &mut Connection,
     path: &str,
     body: Option<&Value>,
-) -> Result<String, Unreachable> {
+) -> Result<String, RequestError> {
     let bytes = connection
         .send(path, body, RESPONSE_BYTES_MAX)
         .await
-        .map_err(no_answer)?;
+        .map_err(RequestError::Http)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -146,7 +170,7 @@ impl Tunnels {
         connect: impl Future<Output = Result<Connection, Unreachable>>,
         path: &str,
         body: Option<&Value>,
-    ) -> Result<String, Unreachable> {
+    ) -> Result<String, RequestError> {
         let key = (node.pod(), endpoint);
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = idle().get_mut(&key).and_then(Vec::pop);

@@ -3,7 +3,7 @@
 //! They report that recorded statuses may be outdated because no operator is working on the namespace, and point out
 //! risks on objects that are otherwise `Ready`.
 
-use althing_cli::status::{Answer, Answers};
+use althing_cli::status::{NamespaceStatus, NodeState};
 use althing_cli::terminal::output;
 use althing_kubernetes::leader::LEASE;
 use althing_kubernetes::namespace_claim;
@@ -38,8 +38,8 @@ pub(crate) enum OperatorStatus {
 }
 
 /// Prints the warnings about each namespace to standard error. Returns false if the recorded statuses of any namespace
-/// are known to be outdated.
-pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
+/// are known to be outdated. Nodes are queried only if their namespace is not among `statuses`.
+pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot], statuses: &[NamespaceStatus]) -> bool {
     let mut is_current = true;
     for snapshot in all {
         let manifests = &snapshot.manifests;
@@ -51,7 +51,13 @@ pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
             // Without the pods, no node can be asked.
             OperatorStatus::Unknown(_) if !snapshot.read_errors.is_empty() => None,
             // Without the Lease, outdated conditions can be detected only by comparing them with the nodes.
-            OperatorStatus::Unknown(_) => contradictions(manifests, &reports::fetch_all(client, snapshot).await),
+            OperatorStatus::Unknown(_) => match statuses.iter().find(|it| it.namespace == manifests.namespace) {
+                Some(status) => contradictions(status),
+                None => {
+                    let answers = reports::fetch_all(client, snapshot).await;
+                    contradictions(&NamespaceStatus::of(&reports::observation(snapshot, answers)))
+                }
+            },
         };
         is_current &= outdated.as_ref().is_none_or(Vec::is_empty);
         let outdated = outdated.unwrap_or_else(|| vec![UNCHECKED.to_owned()]);
@@ -125,16 +131,16 @@ pub(crate) fn advice(namespace: &str) -> String {
 ///
 /// If no port-forward works at all, those failures say nothing about the nodes and are ignored. The result is then
 /// `None`, meaning unknown, unless another contradiction was found.
-fn contradictions(manifests: &NamespaceManifests, reports: &Answers) -> Option<Vec<String>> {
-    let is_unforwarded = |answer: &Answer| answer.report.as_ref().is_err_and(|why| !why.is_conclusive());
-    let cannot_forward = reports.values().all(|answer| answer.report.is_err()) && reports.values().any(is_unforwarded);
-    let conclusive = reports
-        .iter()
-        .filter(|(_, answer)| !(cannot_forward && is_unforwarded(answer)));
-    let contradicted = conclusive.filter_map(|(name, answer)| {
+fn contradictions(status: &NamespaceStatus) -> Option<Vec<String>> {
+    let manifests = status.manifests.as_ref()?;
+    let has_report = status.own_nodes().any(|node| node.version.is_some());
+    let cannot_forward = !has_report && status.own_nodes().any(NodeState::is_hidden);
+    let conclusive = status.own_nodes().filter(|node| !(cannot_forward && node.is_hidden()));
+    let contradicted = conclusive.filter_map(|node| {
+        let name = &node.name;
         let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
         conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
-        let why = answer.report.as_ref().err()?.message();
+        let why = node.unreachable.as_ref()?.message();
         Some(format!(
             "Node/{name} is Ready by its conditions, but does not answer: {why}; if that lasts, see whether the operator runs"
         ))
@@ -169,7 +175,7 @@ pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::status::Unreachable;
+    use althing_cli::status::{Answer, Answers, Unreachable};
     use serde_json::json;
 
     use super::*;
@@ -189,12 +195,13 @@ mod tests {
     #[test]
     fn ready_condition_is_contradicted_when_its_node_is_silent() {
         let (snapshot, mut reports) = healthy();
-        assert_eq!(contradictions(&snapshot.manifests, &reports), Some(vec![]));
+        let status = |answers: &Answers| NamespaceStatus::of(&reports::observation(&snapshot, answers.clone()));
+        assert_eq!(contradictions(&status(&reports)), Some(vec![]));
         reports.insert(
             node_name(1),
             Answer::silent(Unreachable::NoAnswer("no answer within 10 s".to_owned())),
         );
-        let found = contradictions(&snapshot.manifests, &reports).unwrap();
+        let found = contradictions(&status(&reports)).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-1 is Ready")),
             "{found:?}"
@@ -202,12 +209,12 @@ mod tests {
         reports
             .values_mut()
             .for_each(|answer| *answer = Answer::silent(Unreachable::NoTunnel("401".to_owned())));
-        assert_eq!(contradictions(&snapshot.manifests, &reports), None);
+        assert_eq!(contradictions(&status(&reports)), None);
         reports.insert(
             node_name(0),
             Answer::silent(Unreachable::Stopped("it has no pod".to_owned())),
         );
-        let found = contradictions(&snapshot.manifests, &reports).unwrap();
+        let found = contradictions(&status(&reports)).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-0 is Ready")),
             "{found:?}"

@@ -3,6 +3,7 @@
 use althing_types::text::printable;
 
 use super::finding::Finding;
+use super::location::Subject;
 use super::symptom::Symptom;
 use crate::status::NamespaceStatus;
 
@@ -12,7 +13,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
         .flat_map(|node| node.groups.iter().map(move |member| (node, member)));
     let failed = members.filter_map(|(node, member)| {
         Some(Finding::warning(
-            format!("{}, group {}", node.name, member.group),
+            Subject::member(&node.name, member.group),
             Symptom::BackupFailed,
             printable(member.backup.as_ref()?.error.as_ref()?),
             format!(

@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 
 use althing_bridge_types::Cause;
+use althing_operator::status::ObjectRef;
 
 use super::finding::{Finding, UP};
+use super::location::Subject;
 use super::symptom::Symptom;
 use crate::status::{AgentHealth, BridgeState, BridgeVerdict, NamespaceStatus, Platform, SignerState, Unreachable};
 
@@ -13,23 +15,22 @@ use crate::status::{AgentHealth, BridgeState, BridgeVerdict, NamespaceStatus, Pl
 pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
     let mut findings = vec![];
     for bridge in &status.bridges {
-        let location = format!("Bridge/{}", bridge.name);
-        findings.extend(reported(&location, bridge));
+        findings.extend(reported(bridge));
         if bridge.verdict == BridgeVerdict::NotDeployed {
-            findings.push(undeployed(status.platform, &location, bridge));
+            findings.push(undeployed(status.platform, bridge));
             continue;
         }
         let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
-        findings.extend(down.map(|signer| stopped(status.platform, &location, bridge, signer)));
-        findings.extend(suspension(status.platform, &location, bridge));
-        findings.extend(differences(status.platform, &location, bridge));
+        findings.extend(down.map(|signer| stopped(status.platform, bridge, signer)));
+        findings.extend(suspension(status.platform, bridge));
+        findings.extend(differences(status.platform, bridge));
     }
     findings
 }
 
 /// Converts the problems that a bridge's agents (relayers) report into findings. Identical reports from several agents
 /// become one finding.
-fn reported(location: &str, bridge: &BridgeState) -> Vec<Finding> {
+fn reported(bridge: &BridgeState) -> Vec<Finding> {
     let mut agencies = BTreeMap::<_, Vec<&str>>::new();
     for signer in &bridge.signers {
         for it in &signer.problems {
@@ -38,7 +39,7 @@ fn reported(location: &str, bridge: &BridgeState) -> Vec<Finding> {
         }
     }
     let found = agencies.into_iter().map(|((cause, why, remedy), agencies)| {
-        let location = format!("{location} at {}", agencies.join(", "));
+        let location = Subject::agents(&bridge.name, &agencies);
         let symptom = Symptom::Agent { cause };
         if cause.is_warning() || cause == Cause::CatchingUp {
             Finding::warning(location, symptom, why, remedy)
@@ -49,7 +50,7 @@ fn reported(location: &str, bridge: &BridgeState) -> Vec<Finding> {
     found.collect()
 }
 
-fn undeployed(platform: Platform, location: &str, bridge: &BridgeState) -> Finding {
+fn undeployed(platform: Platform, bridge: &BridgeState) -> Finding {
     let program = platform.program();
     let apply = platform.apply_command();
     let advice = format!(
@@ -57,10 +58,15 @@ fn undeployed(platform: Platform, location: &str, bridge: &BridgeState) -> Findi
         bridge.name
     );
     let why = "the manifest has no spec.contracts, so no agent runs";
-    Finding::warning(location, Symptom::BridgeNotDeployed, why, advice)
+    Finding::warning(
+        Subject::Object(ObjectRef::Bridge(bridge.name.clone())),
+        Symptom::BridgeNotDeployed,
+        why,
+        advice,
+    )
 }
 
-fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &SignerState) -> Finding {
+fn stopped(platform: Platform, bridge: &BridgeState, signer: &SignerState) -> Finding {
     // An agent without a process record was never started. The last `up` recorded the reason in the Bridge's status.
     let why = (signer.unreachable.as_ref().map(Unreachable::message)).or(bridge.obstacle.as_deref());
     let mut why = why.unwrap_or("it was not started").to_owned();
@@ -70,7 +76,7 @@ fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &Si
         Platform::Cluster => "check its pod; once it runs, it reads all that it has missed from the chains",
     };
     Finding::problem(
-        format!("{location} at {}", signer.agency),
+        Subject::agents(&bridge.name, &[signer.agency.as_str()]),
         Symptom::AgentDown,
         why,
         advice,
@@ -80,7 +86,7 @@ fn stopped(platform: Platform, location: &str, bridge: &BridgeState, signer: &Si
 
 /// Reports a problem if suspending some, but not all, of this namespace's bridge agents (relayers) has left the bridge
 /// with fewer signers than a transfer needs.
-fn suspension(platform: Platform, location: &str, bridge: &BridgeState) -> Option<Finding> {
+fn suspension(platform: Platform, bridge: &BridgeState) -> Option<Finding> {
     let apply = platform.apply_command();
     let suspended = bridge.signers.iter().filter(|it| it.state == AgentHealth::Suspended);
     let suspended: Vec<_> = suspended.map(|it| it.agency.as_str()).collect();
@@ -90,7 +96,7 @@ fn suspension(platform: Platform, location: &str, bridge: &BridgeState) -> Optio
         let why = format!("it is suspended, which leaves {left} of the {needed} signers that a transfer needs");
         let advice = format!("remove spec.suspend from the Agency, then {apply}");
         Finding::problem(
-            format!("{location} at {}", suspended.join(", ")),
+            Subject::agents(&bridge.name, &suspended),
             Symptom::AgentDown,
             why,
             advice,
@@ -98,11 +104,7 @@ fn suspension(platform: Platform, location: &str, bridge: &BridgeState) -> Optio
     })
 }
 
-fn differences<'a>(
-    platform: Platform,
-    location: &'a str,
-    bridge: &'a BridgeState,
-) -> impl Iterator<Item = Finding> + 'a {
+fn differences(platform: Platform, bridge: &BridgeState) -> impl Iterator<Item = Finding> {
     let program = platform.program();
     bridge.changes.iter().map(move |it| {
         let signed = it.signers.len();
@@ -113,7 +115,7 @@ fn differences<'a>(
         } else {
             "have the other agencies declare the same in their Bridges, or take your change back".to_owned()
         };
-        Finding::warning(location, Symptom::BridgeDiffers, why, advice)
+        Finding::warning(Subject::Object(ObjectRef::Bridge(bridge.name.clone())), Symptom::BridgeDiffers, why, advice)
     })
 }
 
@@ -156,7 +158,7 @@ mod tests {
         ]);
         let found = |status: &NamespaceStatus| -> Vec<_> {
             let all = examine(status).into_iter();
-            all.map(|it| (it.severity, it.location)).collect()
+            all.map(|it| (it.severity, it.location.to_string())).collect()
         };
         let at = |severity, agencies| (severity, format!("Bridge/rlc at {agencies}"));
         assert_eq!(

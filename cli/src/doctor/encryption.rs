@@ -6,19 +6,17 @@
 use althing_types::text::printable;
 
 use super::finding::Finding;
+use super::location::Subject;
 use super::symptom::Symptom;
-use crate::status::{NamespaceStatus, NodeState, Platform};
+use crate::status::{NamespaceStatus, NodeState};
 
 pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
-    let arrives = match status.platform {
-        Platform::Machine => "althing up passes a changed Secret on",
-        Platform::Cluster => "a changed Secret takes up to two minutes to reach the pod",
-    };
+    let arrives = status.platform.secret_delivery();
     let of_node = |node: &NodeState| {
         let encryption = node.encryption.as_ref()?;
         // A server chooses parts of the message, which could contain terminal escape sequences.
         let why = printable(encryption.problem.as_ref()?);
-        let location = node.name.to_string();
+        let location = Subject::node(&node.name);
         let advice = format!("correct the Secret of spec.encryption, or Vault, as the message says; {arrives}");
         Some(if encryption.cipher.is_some() {
             Finding::warning(

@@ -5,6 +5,7 @@ use std::fmt;
 use althing_operator::severity::Severity;
 use serde::Serialize;
 
+use super::location::{Location, Subject};
 use super::symptom::Symptom;
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{field, wrap};
@@ -23,7 +24,7 @@ pub struct Finding {
     pub what: String,
     /// The node, group, file or port that the finding concerns.
     #[serde(rename = "where")]
-    pub location: String,
+    pub location: Location,
     /// An explanation of what causes the symptom.
     pub why: String,
     /// The suggested remedy.
@@ -35,12 +36,7 @@ pub struct Finding {
 
 impl Finding {
     /// Creates a finding with the severity of a problem, which makes `doctor` exit with a failure.
-    pub fn problem(
-        location: impl fmt::Display,
-        symptom: Symptom,
-        why: impl Into<String>,
-        advice: impl Into<String>,
-    ) -> Self {
+    pub fn problem(subject: Subject, symptom: Symptom, why: impl Into<String>, advice: impl Into<String>) -> Self {
         let what = symptom.to_string();
         let why = why.into();
         let advice = advice.into();
@@ -48,7 +44,10 @@ impl Finding {
             severity: Severity::Problem,
             symptom,
             what,
-            location: location.to_string(),
+            location: Location {
+                namespace: None,
+                subject,
+            },
             why,
             advice,
             commands: vec![],
@@ -56,15 +55,10 @@ impl Finding {
     }
 
     /// Creates a finding with the severity of a warning, which is printed but does not affect the exit code.
-    pub fn warning(
-        location: impl fmt::Display,
-        symptom: Symptom,
-        why: impl Into<String>,
-        advice: impl Into<String>,
-    ) -> Self {
+    pub fn warning(subject: Subject, symptom: Symptom, why: impl Into<String>, advice: impl Into<String>) -> Self {
         Self {
             severity: Severity::Warning,
-            ..Self::problem(location, symptom, why, advice)
+            ..Self::problem(subject, symptom, why, advice)
         }
     }
 

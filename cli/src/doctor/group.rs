@@ -5,6 +5,7 @@ use althing_operator::status::ObjectStatus;
 use althing_types::store::StoreState;
 
 use super::finding::{Finding, UP};
+use super::location::Subject;
 use super::symptom::Symptom;
 use super::undeclared;
 use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform, Verdict};
@@ -45,7 +46,7 @@ fn outside<'a>(
             _ => return None,
         };
         let why = "it is neither sealer nor observer, so it gets no new blocks and serves no clients of the group";
-        Some(Finding::warning(format!("{}, group {}", node.name, group.id), what, why, advice).fixed_by(command))
+        Some(Finding::warning(Subject::member(&node.name, group.id), what, why, advice).fixed_by(command))
     })
 }
 
@@ -57,7 +58,7 @@ fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
     let needed = group.quorum;
     (group.height.is_some() && group.lacks_quorum()).then(|| {
         let finding = Finding::problem(
-            format!("group {}", group.id),
+            Subject::Group(group.id),
             Symptom::NoQuorum { live, needed },
             format!("{live} of {} sealers live, {needed} are needed", group.sealers.len()),
             quorum_advice(status, group),
@@ -77,7 +78,7 @@ fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let program = status.platform.program();
     group.stalled.then(|| {
         Finding::problem(
-            format!("group {}", group.id),
+            Subject::Group(group.id),
             Symptom::ConsensusStalled,
             format!(
                 "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow links delay every round",
@@ -99,9 +100,14 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     let sealers = status.members(group.id).filter(|(node, member)| {
         member.role == ChainRole::Sealer && (member.is_hosted() || node.state == NodeHealth::Suspended)
     });
+    let storage = match status.platform {
+        Platform::Machine => "data folder",
+        Platform::Cluster => "volume",
+    };
     let steps = sealers.filter_map(|(node, member)| {
         let step = match member.height {
             _ if node.state == NodeHealth::Suspended => &format!("is suspended: remove spec.suspend, then {}", status.platform.apply_command()),
+            _ if node.is_hidden() => "could not be asked",
             _ if !node.state.is_running() => match status.platform {
                 Platform::Machine => "is stopped: althing up starts it",
                 Platform::Cluster => "is stopped: see the finding about its pod",
@@ -109,7 +115,7 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
             _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint, and does not vote until a peer supplies the missing blocks or a recovery gives them up (docs/operations/checkpoints.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
             _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its database, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
-            _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits. If it had a data folder, put that back; if no quorum has one, see docs/operations/ledger-backups.md",
+            _ if member.abstains => &format!("has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits. If it had a {storage}, put that back; if no quorum has one, see docs/operations/ledger-backups.md"),
             _ if member.lacks_store() => "cannot write to its database: see the finding about it",
             Some(_) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",
@@ -125,7 +131,13 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
         );
     }
     if steps.is_empty() {
-        steps.push_str("check the addresses and firewalls between this machine and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n");
+        let here = match status.platform {
+            Platform::Machine => "this machine",
+            Platform::Cluster => "your nodes' pods",
+        };
+        steps = format!(
+            "check the addresses and firewalls between {here} and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n"
+        );
     }
     steps += &format!(
         "If too many are permanently lost, the committee can recover the group with the others: {} recover",
@@ -135,7 +147,7 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     if hosts.any(|(_, member)| member.abstains || member.is_below_checkpoint()) {
         let sealers = status
             .hosts(group.id)
-            .filter(|(_, it)| it.role == ChainRole::Sealer && it.height.is_some());
+            .filter(|(node, it)| it.role == ChainRole::Sealer && (it.height.is_some() || node.is_hidden()));
         let sealers: Vec<_> = sealers.map(|(node, _)| node.name.as_str()).collect();
         let name = group.label();
         let own = sealers.join(",");
@@ -164,7 +176,7 @@ pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Fi
             None => Some(id.short()),
         });
         let nodes: Vec<_> = down.collect();
-        let location = format!("group {}", group.id);
+        let location = Subject::Group(group.id);
         let why = liveness(group);
         let advice = "call their agencies, and check the addresses and firewalls between you";
         match group.verdict {
@@ -185,7 +197,7 @@ pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Fi
     small.map(|group| {
         let advice = "add sealers if it must continue while one is down";
         Finding::warning(
-            format!("group {}", group.id),
+            Subject::Group(group.id),
             Symptom::NoSpareSealer,
             liveness(group),
             advice,
@@ -332,5 +344,27 @@ mod tests {
             serde_json::json!({"object": {"group": "group-1"}, "conditions": [], "facts": {"changes": changes}});
         let status: ObjectStatus = serde_json::from_value(status).unwrap();
         assert_eq!(admitted(&status).collect::<Vec<_>>(), ["invited"]);
+    }
+
+    #[test]
+    fn hidden_sealer_is_not_blamed_and_stays_in_the_recovery() {
+        let mut status = status_of(vec![node("a", Some(7), &["a", "b"]), node("b", None, &[])]);
+        status.nodes[0].groups[0].abstains = true;
+        status.nodes[1].unreachable = Some(crate::status::Unreachable::NoTunnel(String::new()));
+        for state in [NodeHealth::Ready, NodeHealth::Unknown] {
+            status.nodes[1].state = state;
+            let advice = quorum_advice(&status, &status.groups[0]);
+            assert!(
+                advice.contains("b could not be asked") && advice.contains("--sealers a,b --as"),
+                "{advice}"
+            );
+        }
+    }
+
+    #[test]
+    fn advice_on_a_cluster_names_the_pods() {
+        let mut status = status_of(vec![node("a", Some(7), &["a", "b"])]);
+        status.platform = Platform::Cluster;
+        assert!(quorum_advice(&status, &status.groups[0]).contains("between your nodes' pods and"));
     }
 }

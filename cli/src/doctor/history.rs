@@ -5,6 +5,7 @@ use althing_operator::controller::node::is_archive;
 use althing_operator::status::abridge_list;
 
 use super::finding::Finding;
+use super::location::Subject;
 use super::symptom::Symptom;
 use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
@@ -59,7 +60,7 @@ fn outdated_checkpoint(
         }
     };
     let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/operations/checkpoints.md)");
-    let location = format!("{}, group {}", node.name, group.id);
+    let location = Subject::member(&node.name, group.id);
     Some(Finding::warning(location, Symptom::CheckpointOutdated, why, advice))
 }
 
@@ -80,7 +81,7 @@ fn incomplete_archive(status: &NamespaceStatus, node: &NodeState, member: &Membe
         .states_from()
         .filter(|_| is_declared_archive(status, node, member))?;
     Some(Finding::warning(
-        format!("{}, group {}", node.name, member.group),
+        Subject::member(&node.name, member.group),
         Symptom::ArchiveIncomplete,
         format!("its states begin at block {first}, and the setting does not rebuild a ledger that exists"),
         "check that another member has all blocks, then give this node an empty ledger, so that it executes them (docs/operations/archive.md)",
@@ -93,7 +94,7 @@ fn missing_states(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
         .min()?;
     status.nodes_with_all_states(group.id).is_empty().then(|| {
         Finding::warning(
-            format!("group {}", group.id),
+            Subject::Group(group.id),
             Symptom::OldStatesMissing,
             format!("your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"),
             "bring back a member that has them, or add a node with spec.storage.archive: true while a member still has all blocks (docs/operations/archive.md)",
@@ -117,7 +118,7 @@ fn lost_archive(status: &NamespaceStatus, group: &GroupState) -> Option<Finding>
     };
     status.archive_nodes(group.id).is_empty().then(|| {
         Finding::warning(
-            format!("group {}", group.id),
+            Subject::Group(group.id),
             Symptom::NoArchiveNode,
             format!("{what}, and the other members lose their old states with their disks"),
             format!("bring it back, or set spec.storage.archive: true on a member that still has all states{dismissal} (docs/operations/archive.md)"),

@@ -8,6 +8,7 @@ mod encryption;
 mod finding;
 mod group;
 mod history;
+mod location;
 mod log;
 mod network;
 mod node;
@@ -27,6 +28,7 @@ use crate::terminal::paint::Painter;
 use crate::terminal::wrap::COLUMNS;
 
 pub use finding::{Finding, UP};
+pub use location::{Location, Subject};
 pub use symptom::Symptom;
 
 /// The number of nodes whose logs are read at the same time.
@@ -51,17 +53,23 @@ pub(crate) async fn examine(
     findings.extend(encryption::examine(status));
     findings.extend(bridge::examine(status));
     findings.extend(group::without_spare(status));
+    let of_platform = backend.examine(observation, status, &findings).await?;
+    findings.extend(of_platform);
     if status.platform == Platform::Cluster {
         for finding in &mut findings {
-            finding.location = format!("{} {}", status.namespace, finding.location);
+            finding.location.namespace = Some(status.namespace.clone());
             // The operator does by itself what this command does on a machine.
             finding.commands.retain(|command| command != UP);
         }
     }
-    let of_platform = backend.examine(observation, status, &findings).await?;
-    findings.extend(of_platform);
-    findings.sort_by_key(|finding| finding.severity);
+    findings.sort_by_key(rank);
     Ok(findings)
+}
+
+/// Returns the key by which findings are sorted. An unready node comes last among the problems, because it is usually
+/// the effect of another one.
+fn rank(finding: &Finding) -> (Severity, bool) {
+    (finding.severity, finding.symptom == Symptom::NotReady)
 }
 
 async fn examine_node(
@@ -70,7 +78,8 @@ async fn examine_node(
     status: &NamespaceStatus,
     node: &NodeState,
 ) -> Vec<Finding> {
-    let metrics = observation.answers.get(&node.name).map_or(&[][..], |it| &it.samples);
+    let answer = observation.answers.get(&node.name);
+    let metrics = answer.map_or(&[][..], |it| &it.samples);
     // The log only adds details to what the metrics show, and not every user may read it.
     let log = match metrics {
         [] => String::new(),
@@ -79,6 +88,7 @@ async fn examine_node(
     node::examine(&node::NodeEvidence {
         status,
         node,
+        report: answer.and_then(|it| it.report.as_ref().ok()),
         metrics,
         log: &log,
     })
@@ -87,7 +97,7 @@ async fn examine_node(
 /// Prints the findings with the problems first, or the line `otherwise` if there are none. Returns false if any finding
 /// is a problem.
 pub(crate) fn show(mut findings: Vec<Finding>, otherwise: &str, format: Format) -> anyhow::Result<bool> {
-    findings.sort_by_key(|finding| finding.severity);
+    findings.sort_by_key(rank);
     match format {
         Format::Json => output::json(&findings)?,
         Format::Table if findings.is_empty() => output::text(&format!("{otherwise}\n"))?,
@@ -118,12 +128,33 @@ mod tests {
                 .await
                 .unwrap();
             let symptoms: Vec<_> = found.iter().map(|it| it.symptom.clone()).collect();
-            assert_eq!(symptoms, [Symptom::NoQuorum { live: 0, needed: 2 }, Symptom::Halted]);
+            assert_eq!(
+                symptoms,
+                [
+                    Symptom::NoQuorum { live: 0, needed: 2 },
+                    Symptom::Halted,
+                    Symptom::NoPeers
+                ]
+            );
             assert_eq!(
                 format!("{found:?}").contains(UP),
                 platform == Platform::Machine,
                 "{found:?}"
             );
         }
+    }
+
+    #[test]
+    fn unready_node_is_the_last_problem() {
+        let mut found = [
+            Finding::warning(Subject::node("a"), Symptom::Joining, "", ""),
+            Finding::problem(Subject::node("a"), Symptom::NotReady, "", ""),
+            Finding::problem(Subject::node("b"), Symptom::NotRunning, "", ""),
+        ];
+        found.sort_by_key(rank);
+        assert_eq!(
+            found.map(|it| it.symptom),
+            [Symptom::NotRunning, Symptom::NotReady, Symptom::Joining]
+        );
     }
 }

@@ -1,27 +1,29 @@
 //! Reports refused peer-to-peer connections and explains their causes, from a node's metrics and log.
 
 use super::finding::Finding;
+use super::location::Subject;
 use super::log;
 use super::symptom::Symptom;
 use crate::metrics::{FORK, Sample, named};
+use crate::status::Platform;
 
 /// The number of log lines that a finding quotes.
 const LAST_LINES: usize = 3;
 
 /// Reports the peers that a node has refused and those that have refused it, with the log lines that name them.
-pub(super) fn refusals(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
+pub(super) fn refusals(platform: Platform, node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
     let search = |fields: &[(&str, &str)]| log::last_lines_with(log, fields, LAST_LINES);
     let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
     let here = counted.map(|sample| {
         let reason = sample.label("reason");
         let count = sample.value;
-        let (why, mut advice) = explain(reason);
+        let (why, mut advice) = explain(platform, reason);
         if reason == "penalty" && named(metrics, FORK).any(|fork| fork.value > 0.0) {
             advice = "settle the fork first: the peer may be honest, and on the other branch";
         }
         let why = format!("{why}\n{}", search(&[("event", "peer_refused"), ("reason", reason)]));
         Finding::warning(
-            node,
+            Subject::node(node),
             Symptom::RefusedPeers {
                 count: count as u64,
                 reason: reason.to_owned(),
@@ -35,20 +37,32 @@ pub(super) fn refusals(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding
         named(metrics, "althing_network_dials").any(|dials| dials.label("result") == "refused" && dials.value > 0.0);
     let there = Some(search(&[("event", "refused_by_peer")])).filter(|lines| was_refused && !lines.is_empty());
     let advice = "if the log line is recent, ask the agency at that address to run doctor, which explains the reason";
-    here.chain(there.map(|lines| Finding::warning(node, Symptom::RefusedByPeer, lines, advice)))
+    here.chain(there.map(|lines| Finding::warning(Subject::node(node), Symptom::RefusedByPeer, lines, advice)))
         .collect()
 }
 
 /// Returns the explanation and the advice for a `reason` label of the metric `althing_network_refused_total`.
-fn explain(reason: &str) -> (&'static str, &'static str) {
+fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
     match reason {
         "foreign_chain" => (
             "the peer's certificate is of another chain",
-            "check the chain certificates in conf/ on both sides: both must trust the same one",
+            match platform {
+                Platform::Machine => {
+                    "check the chain certificates in conf/ on both sides: both must trust the same one"
+                }
+                Platform::Cluster => {
+                    "compare status.trusted of the Consortium with the peer's chain certificates: both must trust the same one"
+                }
+            },
         ),
         "expired" => (
             "a certificate of the peer has expired",
-            "renew it: althing up on the machine that issued it, and check its clock",
+            match platform {
+                Platform::Machine => "renew it: althing up on the machine that issued it, and check its clock",
+                Platform::Cluster => {
+                    "have the peer's agency renew it, and check the issuer's clock; on a cluster, its operator must be running"
+                }
+            },
         ),
         "not_yet_valid" => (
             "a certificate of the peer is not valid yet",
@@ -155,7 +169,11 @@ mod tests {
             "penalty",
         ];
         for reason in reasons {
-            assert_ne!(explain(reason), explain("?"), "{reason}");
+            assert_ne!(
+                explain(Platform::Machine, reason),
+                explain(Platform::Machine, "?"),
+                "{reason}"
+            );
         }
     }
 }

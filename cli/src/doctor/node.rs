@@ -1,11 +1,12 @@
 //! Checks of one node, from its status, its metrics and the end of its log.
 
 use althing_types::HaltCause;
+use althing_types::status::NodeStatus;
 
 use super::{log, network, store};
-use crate::doctor::{Finding, Symptom};
+use crate::doctor::{Finding, Subject, Symptom, UP};
 use crate::metrics::{FORK, HALTED, RECOVERY_REFUSED, Sample, named};
-use crate::status::{DiskForecast, GroupState, MemberState, NamespaceStatus, NodeState, Platform};
+use crate::status::{DiskForecast, GroupState, MemberState, NamespaceStatus, NodeHealth, NodeState, Platform};
 
 /// The text appended to any advice to discard a ledger. Unless its backups are moved aside too, the node would restore
 /// the same ledger from them.
@@ -26,6 +27,8 @@ const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 pub(super) struct NodeEvidence<'a> {
     pub status: &'a NamespaceStatus,
     pub node: &'a NodeState,
+    /// The node's status report, or `None` if it gave none.
+    pub report: Option<&'a NodeStatus>,
     pub metrics: &'a [Sample],
     /// The end of the node's log; empty if it cannot be read.
     pub log: &'a str,
@@ -37,14 +40,101 @@ pub(super) fn examine(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     let metrics = evidence.metrics;
     let mut findings = Vec::from_iter(not_ready(evidence));
     findings.extend(disk_runs_out(name, metrics));
-    findings.extend(network::refusals(name, metrics, evidence.log));
+    findings.extend(network::refusals(evidence.status.platform, name, metrics, evidence.log));
     findings.extend(forks(name, metrics));
     findings.extend(halted(evidence));
     findings.extend(recovery_refused(evidence));
     findings.extend(clock_skew(name, metrics));
     findings.extend(reload_failed(name, metrics));
     findings.extend(block_time_ahead(evidence, jiff::Timestamp::now()));
+    findings.extend(silent(evidence));
+    findings.extend(isolated(evidence));
+    findings.extend(stopped_groups(evidence));
     findings
+}
+
+/// Returns whether a group has halted or forked on the node. Either has its own finding.
+fn has_alarm(metrics: &[Sample]) -> bool {
+    named(metrics, HALTED)
+        .chain(named(metrics, FORK))
+        .any(|sample| sample.value > 0.0)
+}
+
+/// Reports a node whose process or pod runs, but does not respond. A node that could not be asked is not reported.
+fn silent(evidence: &NodeEvidence<'_>) -> Option<Finding> {
+    let node = evidence.node;
+    if node.state != NodeHealth::Running || node.not_ready.is_some() || node.is_hidden() || has_alarm(evidence.metrics)
+    {
+        return None;
+    }
+    let why = node.unreachable.as_ref().map(|it| it.message());
+    let finding = |why: &str, restart: String| {
+        let advice = format!("it may still be opening its data; if it stays so, {restart}");
+        Finding::problem(
+            Subject::node(&node.name),
+            Symptom::Silent { pid: node.pid },
+            why,
+            advice,
+        )
+    };
+    Some(match evidence.status.platform {
+        Platform::Machine => {
+            let kill = format!("kill {}", node.pid?);
+            let why = why.unwrap_or("its /readyz gives no answer");
+            finding(why, format!("stop it ({kill}) and run althing up again"))
+                .fixed_by(kill)
+                .fixed_by(UP)
+        }
+        // A pod's readiness lags behind its node's, so only a failed query counts.
+        Platform::Cluster => {
+            let delete = format!("kubectl -n {} delete pod {}-0", node.namespace, node.name);
+            finding(why?, format!("run {delete}")).fixed_by(delete)
+        }
+    })
+}
+
+/// Reports a node that runs a group and has no connections, although its consortium has other nodes to dial.
+fn isolated(evidence: &NodeEvidence<'_>) -> Option<Finding> {
+    let NodeEvidence { status, node, .. } = evidence;
+    let consortium = |it: &NodeState| {
+        let agency = status.manifests.as_ref()?.agencies.get(it.agency.as_ref()?)?;
+        Some(&agency.spec.consortium)
+    };
+    let is_peer = |it: &NodeState| {
+        it.name != node.name && (it.is_own || it.listeners.p2p.is_some()) && consortium(it) == consortium(node)
+    };
+    let runs_group = node.groups.iter().any(|it| it.height.is_some());
+    (node.peers.as_ref()?.is_empty() && runs_group && status.nodes.iter().any(is_peer)).then(|| {
+        Finding::problem(
+            Subject::node(&node.name),
+            Symptom::NoPeers,
+            "none of the peers in its nodes.json answers, or they refuse it",
+            "look at the other nodes' findings; for nodes elsewhere check their address in the manifest and that their p2p port is reachable",
+        )
+    })
+}
+
+/// Reports the groups that the manifests assign to the node, but that an administrator has stopped or removed there.
+/// The node's report describes such a group as halted, whereas its metrics do not.
+fn stopped_groups(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
+    let Some(report) = evidence.report.filter(|_| !evidence.metrics.is_empty()) else {
+        return vec![];
+    };
+    let program = evidence.status.platform.program();
+    let apply = evidence.status.platform.apply_command();
+    let node = &evidence.node.name;
+    let is_stopped = |member: &&MemberState| {
+        let is_inactive = report.groups.get(&member.group).is_some_and(|it| it.halted.is_some());
+        member.declared && is_inactive && !member.halted
+    };
+    let found = evidence.node.groups.iter().filter(is_stopped).map(|member| {
+        let group = member.group;
+        let command = format!("{program} console startGroup {node} {group}");
+        let why = format!("it was stopped or removed there by stopGroup or removeGroup, which {apply} does not undo");
+        let advice = format!("{command}; a removed group needs recoverGroup {node} {group} first");
+        Finding::problem(Subject::member(node, group), Symptom::GroupStopped, why, advice).fixed_by(command)
+    });
+    found.collect()
 }
 
 /// Reports a node that responds but is not ready. Returns `None` if one of the node's groups has halted or forked,
@@ -53,9 +143,8 @@ fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
     let NodeEvidence {
         status, node, metrics, ..
     } = evidence;
-    let mut alarms = named(metrics, HALTED).chain(named(metrics, FORK));
     let why = match node.not_ready.as_deref()? {
-        _ if alarms.any(|sample| sample.value > 0.0) => return None,
+        _ if has_alarm(metrics) => return None,
         "" => "its /readyz gives no reason".to_owned(),
         reason => format!("its /readyz says: {reason}"),
     };
@@ -65,7 +154,12 @@ fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
         "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise. \
          If the reason stays the same, do as it says"
     };
-    Some(Finding::problem(&node.name, Symptom::NotReady, why, advice))
+    Some(Finding::problem(
+        Subject::node(&node.name),
+        Symptom::NotReady,
+        why,
+        advice,
+    ))
 }
 
 /// Returns whether a node is not ready in a group, and is connected to fewer than a quorum of its sealers, counting itself.
@@ -82,7 +176,7 @@ fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
         let group = sample.label("group");
         let height = sample.value;
         Finding::problem(
-            format!("{node}, group {group}"),
+            Subject::member(node, group),
             Symptom::Forked { height: height as u64 },
             format!("two different blocks are certified at that height; data/group{group}/fork-{height}.json holds both certificates"),
             "stop the clients, call the other agencies and follow docs/operations/fork.md\n\
@@ -99,7 +193,7 @@ fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Fi
         let ahead = sample.value - now.as_second() as f64;
         (ahead > BLOCK_AHEAD_SECONDS).then(|| {
             Finding::warning(
-                format!("{}, group {}", evidence.node.name, sample.label("group")),
+                Subject::member(&evidence.node.name, sample.label("group")),
                 Symptom::BlockTimeAhead { seconds: ahead as u64 },
                 "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
                 "set the clocks. Blocks continue. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
@@ -140,7 +234,7 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups continue. If the data are damaged, see docs/operations/lost.md"),
             Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups continue. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };
-        Finding::problem(format!("{}, group {group}", evidence.node.name), Symptom::Halted, why, advice)
+        Finding::problem(Subject::member(&evidence.node.name, group), Symptom::Halted, why, advice)
     });
     found.collect()
 }
@@ -162,14 +256,21 @@ fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     let found = refused.map(|sample| {
         let group = sample.label("group");
         let why = last_alarm(evidence, "recovery_refused", group);
+        let (copy, discard) = match evidence.status.platform {
+            Platform::Machine => (
+                format!(", from conf/group.{group}.recovery too"),
+                format!("stop the node and move data/group{group} away"),
+            ),
+            Platform::Cluster => (String::new(), "give it an empty volume (docs/operations/lost.md)".to_owned()),
+        };
         Finding::problem(
-            format!("{}, group {group}", evidence.node.name),
+            Subject::member(&evidence.node.name, group),
             Symptom::RecoveryRefused,
             why,
             format!(
                 "ask the other agencies which recovery the group resumed with, if any: {program} recover GROUP --recorded prints it there. Put that \
-                 document into spec.recovery of the Group, and remove any other, from conf/group.{group}.recovery too. Where this node has \
-                 continued without it, stop the node and move data/group{group} away: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
+                 document into spec.recovery of the Group, and remove any other{copy}. Where this node has \
+                 continued without it, {discard}: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
                  continued, check the document with {program} recover GROUP --document FILE"
             ),
         )
@@ -196,7 +297,7 @@ fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
         )
     };
     Some(Finding::problem(
-        node,
+        Subject::node(node),
         Symptom::ClockSkew,
         format!(
             "it is {:.0} s {direction} the median of the clocks in group {}; {cost}",
@@ -210,7 +311,7 @@ fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
 fn disk_runs_out(node: &str, metrics: &[Sample]) -> Option<Finding> {
     let disk = DiskForecast::of(metrics).filter(DiskForecast::runs_out)?;
     Some(Finding::warning(
-        node,
+        Subject::node(node),
         Symptom::DiskRunsOut,
         format!("at the present rate it lasts {disk}"),
         "enlarge the disk, on a cluster by spec.storage.size of the Node, or set spec.storage.retention (docs/operations/pruning.md)",
@@ -220,7 +321,7 @@ fn disk_runs_out(node: &str, metrics: &[Sample]) -> Option<Finding> {
 fn reload_failed(node: &str, metrics: &[Sample]) -> Option<Finding> {
     named(metrics, "althing_reload_failed").any(|sample| sample.value > 0.0).then(|| {
         Finding::problem(
-            node,
+            Subject::node(node),
             Symptom::ReloadFailed,
             "it continues with earlier certificates, lists or peers",
             "correct the file that its log names with the alarm reload_failed; a new key and its certificate may reach a pod two minutes apart",
@@ -232,7 +333,8 @@ fn reload_failed(node: &str, metrics: &[Sample]) -> Option<Finding> {
 mod tests {
     use super::*;
     use crate::metrics::sample;
-    use crate::testing::status::{id, node, status_of};
+    use crate::status::Unreachable;
+    use crate::testing::status::{first_group, id, node, status_of};
 
     /// A running node with the given log and metrics.
     struct NodeFixture {
@@ -254,6 +356,7 @@ mod tests {
             NodeEvidence {
                 status: &self.status,
                 node: &self.status.nodes[0],
+                report: None,
                 metrics: &self.metrics,
                 log: &self.log,
             }
@@ -422,5 +525,58 @@ mod tests {
         assert_eq!(finding.what, "refused peers 3 times since its start (expired)");
         assert!(finding.why.starts_with("a certificate of the peer has expired") && finding.why.contains("8da0ab3c"));
         assert!(finding.advice.contains("renew it"));
+    }
+
+    #[test]
+    fn frozen_node_is_silent_on_both_platforms_but_a_hidden_one_is_not() {
+        let mut case = NodeFixture::new("", &[]);
+        case.status.nodes[0].state = NodeHealth::Running;
+        case.status.nodes[0].unreachable = Some(Unreachable::NoAnswer(String::new()));
+        assert_eq!(
+            silent(&case.evidence()).unwrap().what,
+            "process 4711 runs, but does not answer"
+        );
+        case.status.platform = Platform::Cluster;
+        assert_eq!(
+            silent(&case.evidence()).unwrap().commands,
+            ["kubectl -n trade delete pod node-0-0"]
+        );
+        for unreachable in [None, Some(Unreachable::NoTunnel(String::new()))] {
+            case.status.nodes[0].unreachable = unreachable;
+            assert_eq!(silent(&case.evidence()), None);
+        }
+    }
+
+    #[test]
+    fn stopped_group_is_distinguished_from_a_halted_one() {
+        let mut report = NodeStatus::default();
+        report.groups.entry(first_group()).or_default().halted = Some(String::new());
+        for (metrics, is_halted, count) in [(&["up 1"][..], false, 1), (&["up 1"], true, 0), (&[], false, 0)] {
+            let mut case = NodeFixture::new("", metrics);
+            case.status.nodes[0].groups[0].halted = is_halted;
+            let evidence = NodeEvidence {
+                report: Some(&report),
+                ..case.evidence()
+            };
+            assert_eq!(stopped_groups(&evidence).len(), count);
+        }
+    }
+
+    #[test]
+    fn advice_on_a_cluster_names_no_local_files_or_commands() {
+        let mut case = NodeFixture::new(
+            "",
+            &[
+                "althing_recovery_refused{group=\"1\"} 1",
+                "althing_network_refused_total{reason=\"expired\"} 1",
+                "althing_network_refused_total{reason=\"foreign_chain\"} 1",
+            ],
+        );
+        case.status.platform = Platform::Cluster;
+        let found = examine(&case.evidence());
+        assert_eq!(found.len(), 3);
+        for words in ["conf/", "data/", UP] {
+            assert!(found.iter().all(|it| !it.advice.contains(words)), "{found:?}");
+        }
     }
 }

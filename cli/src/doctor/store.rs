@@ -7,16 +7,14 @@ use althing_types::store::{StoreState, StoreStatus};
 use althing_types::text::printable;
 
 use super::finding::Finding;
+use super::location::Subject;
 use super::symptom::Symptom;
 use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeState, Platform};
 
 pub(super) const UNAVAILABLE: &str = "bring the database server back, free space on it, or correct its address in the Secret; the group then resumes by itself. Keep the node's data";
 
 pub(super) fn refused(platform: Platform) -> String {
-    let arrives = match platform {
-        Platform::Machine => "althing up passes a changed Secret on",
-        Platform::Cluster => "a changed Secret takes up to two minutes to reach the pod",
-    };
+    let arrives = platform.secret_delivery();
     format!(
         "correct the Secret or the server as the message says; {arrives}. Keep the node's data, and its database if that is its own. If the database is a deleted node's, name an empty one"
     )
@@ -63,7 +61,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
 
 fn of_member(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let store = member.store.as_ref()?;
-    let location = format!("{}, group {}", node.name, member.group);
+    let location = Subject::member(&node.name, member.group);
     let mut why = format!("{} at {}", store.engine, store.address);
     why.extend(store.percent.map(|percent| format!(": {percent} % are copied")));
     why.extend(store.message.as_ref().map(|message| format!(": {message}")));
@@ -110,7 +108,7 @@ fn shared(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
         .filter(|nodes| nodes.len() > group.faults_tolerated.max(1));
     let found = crowded.map(|nodes| {
         Finding::warning(
-            format!("group {}", group.id),
+            Subject::Group(group.id),
             Symptom::SealersShareStore { count: nodes.len() },
             format!(
                 "{} stop with it, and the group can lose {}",
@@ -180,5 +178,10 @@ mod tests {
         assert_eq!(beside("b", "two", StoreState::Ready), []);
         assert_eq!(beside("b", "one", StoreState::MovedOut), []);
         assert_eq!(beside("c", "one", StoreState::Ready), []);
+    }
+
+    #[test]
+    fn advice_says_how_a_secret_reaches_a_pod() {
+        assert!(refused(Platform::Cluster).contains("two minutes to reach the pod"));
     }
 }

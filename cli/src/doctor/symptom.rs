@@ -14,8 +14,9 @@ pub enum Symptom {
     NotRunning,
     #[error("the port is taken")]
     PortTaken { port: u16 },
-    #[error("process {pid} runs, but does not answer")]
-    Silent { pid: u32 },
+    /// A node does not respond. `pid` is `None` on a cluster.
+    #[error("{} runs, but does not answer", pid.map_or_else(|| "its pod".to_owned(), |pid| format!("process {pid}")))]
+    Silent { pid: Option<u32> },
     #[error("does not answer clients of this machine")]
     RefusesClients { port: u16 },
     #[error("runs, but is not in sync and connected")]

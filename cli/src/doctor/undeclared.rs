@@ -1,6 +1,7 @@
 //! Finds nodes whose membership of a group is not declared in the manifests.
 
 use super::finding::Finding;
+use super::location::Subject;
 use super::symptom::Symptom;
 use crate::status::{ChainRole, GroupState, MemberHealth, NamespaceStatus};
 
@@ -16,7 +17,7 @@ pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Findi
     let unnamed: Vec<_> = unnamed.map(|(node, _)| node.name.to_string()).collect();
     let runs = (!unnamed.is_empty()).then(|| {
         Finding::warning(
-            format!("group {id}"),
+            Subject::Group(id),
             Symptom::Undeclared { nodes: unnamed },
             "it was made by generateGroup, its genesis was copied there, or its Group was taken out; rolling restarts do not protect its quorum",
             if group.declared {
@@ -35,7 +36,7 @@ pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Findi
     });
     let lacking = lacking.filter(|_| group.height.is_some()).map(|(node, _)| {
         Finding::problem(
-            format!("{}, group {id}", node.name),
+            Subject::member(&node.name, id),
             Symptom::MemberLacksGroup,
             format!("it was voted in and has no conf/group.{id}.genesis, or the group was stopped there"),
             format!("if it was stopped: {program} console startGroup {} {id}, after recoverGroup if it was removed. Else name it in spec.agreed.members of the Group and run {apply}, or vote it out", node.name),

@@ -150,6 +150,7 @@ impl Observation {
             sealers,
             observers,
             live: vec![],
+            live_sealers: None,
             leader: None,
             view: None,
             height: self.by_height(id).first().map(|(_, group)| group.height),
@@ -324,6 +325,8 @@ impl Observation {
         } else {
             group.sealers.len().saturating_sub(down.len())
         };
+        let is_unknown = group.height.is_none() && members().any(|(node, it)| it.is_hosted() && node.is_hidden());
+        group.live_sealers = (!is_unknown).then_some(live.len());
         group.live = live;
         let inside = || members().filter(|(_, member)| member.height.is_some() && !member.is_outside());
         let serving = || inside().filter(|(_, member)| !member.halted);

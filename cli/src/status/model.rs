@@ -229,8 +229,10 @@ pub struct GroupState {
     pub observers: Vec<NodeId>,
     /// The sealers that are connected and in sync, according to the best-connected local node. The list is empty if no
     /// local node responds.
-    #[serde(rename = "liveSealers", serialize_with = "count")]
+    #[serde(skip)]
     pub live: Vec<NodeId>,
+    /// The number of live sealers, or `None` if no node reports on the group and one that runs it could not be asked.
+    pub live_sealers: Option<usize>,
     /// An upper bound on the number of sealers that can vote. Sealers that are run elsewhere are counted unless a
     /// sealer of this namespace reports that they are not live.
     #[serde(skip)]

@@ -34,6 +34,14 @@ impl Platform {
         }
     }
 
+    /// Describes how a changed Secret reaches a node, for use in advice.
+    pub const fn secret_delivery(self) -> &'static str {
+        match self {
+            Self::Machine => "althing up passes a changed Secret on",
+            Self::Cluster => "a changed Secret takes up to two minutes to reach the pod",
+        }
+    }
+
     /// Returns the name of the command-line program for this platform, for use in suggested commands.
     pub const fn program(self) -> &'static str {
         match self {

@@ -437,12 +437,7 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
     let mut notes = String::new();
     for (status, group) in groups(statuses) {
         let id = qualified(statuses, &group.namespace, &group.id.to_string());
-        let is_hidden = group.height.is_none() && status.hosts(group.id).any(|(node, _)| node.is_hidden());
-        let live = if is_hidden {
-            "?".to_owned()
-        } else {
-            group.live.len().to_string()
-        };
+        let live = group.live_sealers.map_or_else(|| "?".to_owned(), |it| it.to_string());
         let cells = vec![
             id.clone(),
             or_dash(group.name.as_ref()),
@@ -571,5 +566,14 @@ b: group 1 from block 801; no connected member has blocks 1 to 800
             assert!(text.contains(words), "{text}");
         }
         assert!(tables(&statuses, true, Painter::OFF).contains(long));
+    }
+
+    #[test]
+    fn unknown_number_of_live_sealers_is_null() {
+        let mut seen = observation(vec![node("a", None, &[])]);
+        let group = |seen: &_| serde_json::to_value(&NamespaceStatus::of(seen).groups[0]).unwrap();
+        assert_eq!(group(&seen)["liveSealers"], 0);
+        seen.answers.get_mut("a").unwrap().report = Err(crate::status::Unreachable::Forbidden(String::new()));
+        assert_eq!(group(&seen).get("liveSealers"), Some(&serde_json::Value::Null));
     }
 }

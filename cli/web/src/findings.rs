@@ -21,12 +21,12 @@ pub(crate) const fn tone(finding: &Finding) -> Tone {
 /// Renders a list of `doctor` findings. Findings that differ only in their location, such as six stopped nodes, are
 /// merged into one item.
 pub(crate) fn list(cx: &Context, findings: &[&Finding]) -> Markup {
-    let mut items: Vec<(&Finding, Vec<&str>)> = vec![];
+    let mut items: Vec<(&Finding, Vec<String>)> = vec![];
     for finding in findings {
         let key = |it: &Finding| (it.symptom.clone(), it.why.clone(), it.commands.clone());
         match items.iter_mut().find(|(first, _)| key(first) == key(finding)) {
-            Some((_, locations)) => locations.push(&finding.location),
-            None => items.push((finding, vec![&finding.location])),
+            Some((_, locations)) => locations.push(finding.location.to_string()),
+            None => items.push((finding, vec![finding.location.to_string()])),
         }
     }
     html! {
@@ -42,7 +42,7 @@ pub(crate) fn list(cx: &Context, findings: &[&Finding]) -> Markup {
     }
 }
 
-fn item(cx: &Context, finding: &Finding, locations: &[&str]) -> Markup {
+fn item(cx: &Context, finding: &Finding, locations: &[String]) -> Markup {
     let details = html! {
         @if cx.language != Language::English { p.strong lang="en" { (finding.what) } }
         // The manifest parser's error is not shown, because it may quote a Secret.
@@ -81,7 +81,8 @@ pub(crate) fn headline(language: Language, symptom: &Symptom) -> String {
 fn in_chinese(symptom: &Symptom) -> String {
     let fixed = match symptom {
         Symptom::PortTaken { port } => return format!("端口 {port} 已被占用"),
-        Symptom::Silent { pid } => return format!("进程 {pid} 正在运行，但没有响应"),
+        Symptom::Silent { pid: None } => "正在运行，但没有响应",
+        Symptom::Silent { pid: Some(pid) } => return format!("进程 {pid} 正在运行，但没有响应"),
         Symptom::RefusedPeers { count, .. } => return format!("启动以来已拒绝对端 {count} 次"),
         Symptom::NoQuorum { live, needed } => {
             return format!("无法出块：在线的共识节点只有 {live} 个，需要 {needed} 个");

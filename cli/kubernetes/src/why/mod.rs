@@ -12,8 +12,8 @@ mod explain;
 mod render;
 mod subject;
 
-use althing_cli::doctor::{Finding, Symptom};
-use althing_cli::status::Answers;
+use althing_cli::doctor::{self, Finding, Symptom};
+use althing_cli::status::{Answers, NamespaceStatus};
 use althing_cli::terminal::output::{self, Format};
 use althing_cli::terminal::paint::Painter;
 use clap::Args;
@@ -50,12 +50,14 @@ pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyh
     let examined = wanted
         .iter()
         .map(|(snapshot, subjects)| examine(&client, snapshot, subjects));
-    let mut found: Vec<Explanation> = join_all(examined).await.into_iter().flatten().collect();
+    let (explained, statuses): (Vec<_>, Vec<_>) = join_all(examined).await.into_iter().unzip();
+    let statuses: Vec<_> = statuses.into_iter().flatten().collect();
+    let mut found: Vec<Explanation> = explained.into_iter().flatten().collect();
     let count = found.len();
     if args.object.is_none() {
         found.retain(|one| one.verdict != Verdict::Fine);
     }
-    let is_current = warnings::print(&client, &snapshot).await;
+    let is_current = warnings::print(&client, &snapshot, &statuses).await;
     match output {
         Format::Json => output::json(&found)?,
         Format::Table if found.is_empty() && count == 0 => {
@@ -94,7 +96,7 @@ pub(crate) async fn findings(
                 reason: one.reason.as_deref().and_then(advice::known),
                 message: one.what,
             };
-            let location = format!("{} {}", one.namespace, one.object);
+            let location = doctor::Subject::Object(subject.clone());
             let finding = Finding::problem(
                 location,
                 symptom,
@@ -116,14 +118,21 @@ fn is_healthy(snapshot: &NamespaceSnapshot, subject: &Subject) -> bool {
     subject::state_of(&snapshot.manifests, subject).is_some_and(|state| state.is_ready())
 }
 
-/// Explains each of `subjects`. The nodes are queried only if at least one subject is unhealthy.
-async fn examine(client: &Client, snapshot: &NamespaceSnapshot, subjects: &[Subject]) -> Vec<Explanation> {
+/// Explains each of `subjects`. The nodes are queried only if at least one subject is unhealthy, and the namespace's
+/// status is then returned too.
+async fn examine(
+    client: &Client,
+    snapshot: &NamespaceSnapshot,
+    subjects: &[Subject],
+) -> (Vec<Explanation>, Option<NamespaceStatus>) {
     let answers = if subjects.iter().all(|subject| is_healthy(snapshot, subject)) {
         Answers::new()
     } else {
         reports::fetch_all(client, snapshot).await
     };
-    explain_all(client, snapshot, subjects, &answers).await
+    let explained = explain_all(client, snapshot, subjects, &answers).await;
+    let status = (!answers.is_empty()).then(|| NamespaceStatus::of(&reports::observation(snapshot, answers)));
+    (explained, status)
 }
 
 /// Explains each of `subjects`, using the nodes' `answers`. Related Secrets, volume claims and events are fetched only

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_crypto::verify_signed;
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::KeyPurpose;
@@ -73,7 +73,7 @@ fn read(node: &str, path: &Path) -> Result<String, Finding> {
         Err(error) => Err(error.to_string()),
     };
     text.map_err(|why| {
-        let location = format!("{node}, {}", path.display());
+        let location = Subject::file(node, path);
         Finding::problem(location, Symptom::FileUnreadable, why, "althing up writes certificates again and copies the key from identities; if the key is missing there too, restore it from a copy")
     })
 }
@@ -103,7 +103,7 @@ fn for_each_certificate(text: &str, mut visit: impl FnMut(&X509Certificate<'_>))
 }
 
 fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Finding> {
-    let location = format!("{node}, {}", path.display());
+    let location = Subject::file(node, path);
     let mut findings = Vec::new();
     let count = for_each_certificate(text, |certificate| {
         let subject = certificate.subject().to_string();
@@ -113,19 +113,19 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
         let until = moment(certificate.validity().not_after);
         let finding = match () {
             () if now > until => Finding::problem(
-                &location,
+                location.clone(),
                 Symptom::CertificateExpired { subject },
                 format!("it expired at {until}, now is {}", truncate_to_seconds(now)),
                 "althing up renews what is issued on this machine; an agency certificate from elsewhere must be issued anew there",
             ),
             () if now < from => Finding::problem(
-                &location,
+                location.clone(),
                 Symptom::CertificateNotYetValid { subject },
                 format!("it is valid from {from}, now is {}", truncate_to_seconds(now)),
                 "set this machine's clock, or that of the machine that issued it",
             ),
             () if until.duration_since(now) < EXPIRY_WARNING => Finding::warning(
-                &location,
+                location.clone(),
                 Symptom::CertificateExpiresSoon { subject },
                 format!("it expires at {until}"),
                 "run althing up: it renews at two thirds of the lifetime",
@@ -205,7 +205,7 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
         }
     }
     Some(Finding::problem(
-        format!("{node}, {}", path.display()),
+        Subject::file(node, path),
         Symptom::ForeignChain,
         format!(
             "{} is issued by {}, which does not chain to a certificate in {}",
@@ -223,7 +223,7 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
 /// Checks that the node's private key is readable, matches its certificate, and corresponds to its recorded `node_id`.
 /// Each pair holds a file's path and its PEM text.
 fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret, key): (&Path, &str)) -> Vec<Finding> {
-    let location = |file: &Path| format!("{node}, {}", file.display());
+    let location = |file: &Path| Subject::file(node, file);
     let file = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let mut findings = Vec::new();
     let key_id = match PrivateKey::from_pem(KeyPurpose::Identity, key) {

@@ -1,7 +1,7 @@
 //! Reports the unhealthy status conditions that the last `althing up` recorded, unless the running nodes supply more
 //! recent information.
 
-use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_cli::status::NamespaceStatus;
 use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason};
 
@@ -32,7 +32,8 @@ pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found
     for recorded in statuses {
         let is_external = recorded.facts.source.is_some() && matches!(recorded.object, ObjectRef::Node(_));
         for (_, condition) in recorded.unhealthy_conditions(is_external) {
-            let is_told = |it: &Finding| it.location == recorded.object.to_string() && it.why == condition.message;
+            let subject = Subject::Object(recorded.object.clone());
+            let is_told = |it: &Finding| it.location.subject == subject && it.why == condition.message;
             let is_stalled = condition.kind == ConditionType::Stalled;
             if found.iter().any(is_told) || !is_stalled && is_outdated(status, recorded, condition) {
                 continue;
@@ -47,9 +48,9 @@ pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found
             );
             let advice = "follow the message, then althing up, which also checks whether the problem remains";
             let finding = if is_stalled {
-                Finding::problem(&recorded.object, symptom, why, advice)
+                Finding::problem(subject, symptom, why, advice)
             } else {
-                Finding::warning(&recorded.object, symptom, why, advice)
+                Finding::warning(subject, symptom, why, advice)
             };
             findings.push(finding.fixed_by(UP));
         }

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
-use althing_cli::doctor::{Finding, Symptom};
+use althing_cli::doctor::{Finding, Subject, Symptom};
 use rustix::fs::{StatVfsMountFlags, statvfs};
 
 use super::snapshot::NodeSnapshot;
@@ -24,7 +24,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
 }
 
 fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
-    let location = format!("{node}, {}", folder.display());
+    let location = Subject::file(node, folder);
     let space = statvfs(folder).ok();
     if space
         .as_ref()
@@ -91,7 +91,7 @@ mod tests {
     fn a_read_only_file_system_is_named() {
         // sysfs refuses new files to everybody, root included.
         let found = examine_folder("node-0", Path::new("/sys/kernel")).unwrap();
-        assert!(found.location.contains("/sys/kernel"));
+        assert!(found.location.to_string().contains("/sys/kernel"));
         assert!(
             ["the file system is read-only", "the folder may not be written"].contains(&found.what.as_str()),
             "{found}"

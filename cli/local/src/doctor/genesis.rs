@@ -3,7 +3,7 @@
 use std::fs;
 
 use althing_cli::describe_error;
-use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_operator::plan::ProcessGroup;
 use althing_types::genesis::{GenesisDifference, differences, parse_canonical, parse_genesis};
 use anyhow::Context;
@@ -17,7 +17,7 @@ const DIFFERS: &str = "althing_genesis_differs";
 /// correct now, but the node's metrics show that it differed from block 0 at startup.
 pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Option<Finding> {
     let id = group.id.to_string();
-    let location = format!("{}, group {id}", snapshot.name());
+    let location = Subject::member(snapshot.name(), group.id);
     let file = snapshot.node.folder.join(format!("conf/group.{id}.genesis"));
     let what = Symptom::GenesisDiffers { group: group.id.get() };
     let why = match compare(snapshot, group, &file) {

@@ -4,7 +4,7 @@
 //! The nodes cannot report these problems. For example, once a node has restarted a group that lost its quorum, it does
 //! not notice if the document that authorised this is missing from `spec.recovery`.
 
-use althing_cli::doctor::{Finding, Symptom, UP};
+use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_cli::status::{Gap, NamespaceStatus};
 use althing_operator::permissions::AGREED_FIELD;
 use althing_operator::status::{ConditionType, ObjectStatus, Reason};
@@ -15,16 +15,33 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
         let stalled = status.condition(ConditionType::Stalled);
         findings.extend(stalled.filter(|it| it.reason == Reason::InvalidSpec).map(|refusal| {
             let advice = "correct the field, then althing up";
-            Finding::problem(&status.object, Symptom::ManifestRefused, &refusal.message, advice).fixed_by(UP)
+            Finding::problem(
+                Subject::Object(status.object.clone()),
+                Symptom::ManifestRefused,
+                &refusal.message,
+                advice,
+            )
+            .fixed_by(UP)
         }));
         findings.extend(status.notes().map(|notes| {
             let advice = "change the manifest, then althing up";
-            Finding::warning(&status.object, Symptom::PartlyApplied, notes, advice).fixed_by(UP)
+            Finding::warning(
+                Subject::Object(status.object.clone()),
+                Symptom::PartlyApplied,
+                notes,
+                advice,
+            )
+            .fixed_by(UP)
         }));
         findings.extend(status.condition(ConditionType::WellKnownKey).map(|found| {
             let advice =
                 "use the group for tests only, or move the coins; a committee, if it has one, can freeze the accounts";
-            Finding::warning(&status.object, Symptom::WellKnownKey, &found.message, advice)
+            Finding::warning(
+                Subject::Object(status.object.clone()),
+                Symptom::WellKnownKey,
+                &found.message,
+                advice,
+            )
         }));
         findings.extend(missing_permission(status));
         let in_sync = status.condition(ConditionType::InSync);
@@ -34,8 +51,13 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
                 .map(|missing| {
                     let command = format!("althing recover {} --recorded", status.object.name());
                     let advice = format!("put the output of {command} into spec.recovery, then althing up");
-                    Finding::problem(&status.object, Symptom::RecoveryMissing, &missing.message, advice)
-                        .fixed_by(command)
+                    Finding::problem(
+                        Subject::Object(status.object.clone()),
+                        Symptom::RecoveryMissing,
+                        &missing.message,
+                        advice,
+                    )
+                    .fixed_by(command)
                 }),
         );
     }
@@ -50,7 +72,7 @@ pub(super) fn unreadable(status: &NamespaceStatus) -> Option<Finding> {
         _ => None,
     })?;
     let advice = "correct the files, or name their new location with althing up -f DIR; until then, changes that wait for your vote may not be shown";
-    let location = format!("namespace {}", status.namespace);
+    let location = Subject::Namespace(status.namespace.clone());
     Some(Finding::warning(location, Symptom::ManifestsUnreadable, why, advice))
 }
 
@@ -60,7 +82,7 @@ fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
     let found = status.condition(ConditionType::InSync)?;
     (found.reason == Reason::ChainDiffers && found.message.contains(AGREED_FIELD)).then(|| {
         Finding::warning(
-            &status.object,
+            Subject::Object(status.object.clone()),
             Symptom::PermissionNotInForce,
             &found.message,
             "correct the entry, or get the missing votes; then althing up",

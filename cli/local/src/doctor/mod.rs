@@ -37,14 +37,12 @@ pub(crate) fn examine(
         findings.extend(process::examine(&snapshot));
         findings.extend(certificate::examine(&snapshot, jiff::Timestamp::now()));
         findings.extend(disk::examine(&snapshot));
-        findings.extend(process::isolated(&snapshot));
         findings.extend(
             node.process
                 .groups
                 .iter()
                 .filter_map(|group| genesis::examine(&snapshot, group)),
         );
-        findings.extend(process::stopped_groups(&snapshot));
     }
     findings.extend(conditions::examine(status, &observation.statuses, &findings));
     Ok(findings)

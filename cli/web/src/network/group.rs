@@ -21,7 +21,7 @@ pub(super) fn page(cx: &Context, group: &GroupState) -> Page {
         Some(ConsensusKind::Pbft) | None => (t!(cx, "View", "视图"), t!(cx, "of the next block", "负责下一个区块")),
     };
     let leader = html! { @if let Some(id) = &group.leader { (states::node_by_id(cx, id)) } @else { "?" } };
-    let live = html! { (group.live.len()) small { " / " (group.sealers.len()) } };
+    let live = html! { (known(group.live_sealers.map(|it| it as u64))) small { " / " (group.sealers.len()) } };
     let last = cx.recent.get(&group.id).and_then(|it| it.blocks.back());
     let body = html! {
         div.figures {

@@ -11,12 +11,11 @@ use crate::{certificates, findings, states, t};
 
 pub(super) fn page(cx: &Context, node: &NodeState) -> Page {
     let name = node.name.as_str();
-    let is_about_it = |location: &str| location.split([' ', '/', ',', ':']).any(|word| word == name);
     let found: Vec<_> = cx
         .status
         .findings
         .iter()
-        .filter(|it| is_about_it(&it.location))
+        .filter(|it| it.location.subject.node_name() == Some(name))
         .collect();
     let said = node
         .unreachable
