@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock};
 use alloy_primitives::keccak256;
 use althing_crypto::{NodeKey, Suite};
 use althing_key_files::{Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
-use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
+use althing_network::{Blacklist, DialTarget, Lists, PemText, Settings};
 use althing_replica::{GroupSpec, RecoveryFile};
 use althing_types::CheckpointFile;
 use althing_types::config::{
@@ -225,7 +225,7 @@ impl NodeFiles {
     }
 
     /// Returns the peer addresses from `config.ini` and the optional `nodes.json`, without duplicates.
-    fn peers(&self, config: &NodeConfig) -> Result<Vec<PeerAddress>, FilesError> {
+    fn peers(&self, config: &NodeConfig) -> Result<Vec<DialTarget>, FilesError> {
         let mut addresses: Vec<String> = config.p2p.nodes.iter().map(ToString::to_string).collect();
         let file = self.nodes_json(config);
         if file.exists() {

@@ -3,7 +3,7 @@
 use alloy_primitives::{B256, Bytes};
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
 use althing_network::{
-    Config, Lane, Lists, Network, NetworkHandle, PeerAddress, PemText, ServedGroup, Settings, TlsEdition,
+    Config, DialTarget, Lane, Lists, Network, NetworkHandle, PemText, ServedGroup, Settings, TlsEdition,
 };
 use althing_types::{CommitCertificate, GroupId};
 use anyhow::Context;
@@ -110,7 +110,7 @@ pub(super) async fn join_as(member: &Member, group: ServedGroup, peers: Vec<Stri
         lists: Lists::default(),
         peers: peers
             .into_iter()
-            .map(|address| PeerAddress { address, node_id: None })
+            .map(|address| DialTarget { address, node_id: None })
             .collect(),
     };
     let config = Config::new(TlsEdition::standard(), "127.0.0.1:0".parse()?, "a liar");

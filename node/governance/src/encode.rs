@@ -9,7 +9,7 @@ use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
 use crate::permissions::PermissionsDocument;
-use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Place, Proven, Vote};
+use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, LeaseWaiter, Proven, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
 /// The format version, which is the first byte of an encoded governance state.
@@ -59,12 +59,12 @@ struct Document {
     /// The faults that the group's consensus tolerates: absent for Byzantine faults, 1 for crashes.
     fault_model: Option<u8>,
     /// The queue of accounts that wait for the node-restart lease. Like `recoveries`, it is omitted while empty.
-    line: Option<Vec<PlaceRow>>,
+    line: Option<Vec<LeaseWaiterRow>>,
     recoveries: Option<Vec<RecoveredHeight>>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
-struct PlaceRow {
+struct LeaseWaiterRow {
     account: Address,
     /// The block time since which the free node-restart lease has been reserved for this queued account, or 0 if it is
     /// not yet.
@@ -527,15 +527,15 @@ fn lease(row: LeaseRow) -> Lease {
     }
 }
 
-fn place_row(place: &Place) -> PlaceRow {
-    PlaceRow {
+fn place_row(place: &LeaseWaiter) -> LeaseWaiterRow {
+    LeaseWaiterRow {
         account: place.account,
         turn_since_ms: place.turn_since_ms.unwrap_or(0),
     }
 }
 
-fn place(row: PlaceRow) -> Place {
-    Place {
+fn place(row: LeaseWaiterRow) -> LeaseWaiter {
+    LeaseWaiter {
         account: row.account,
         turn_since_ms: Some(row.turn_since_ms).filter(|ms| *ms != 0),
     }

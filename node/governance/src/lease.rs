@@ -8,7 +8,7 @@
 
 use althing_types::{Address, NodeId};
 
-use crate::records::Place;
+use crate::records::LeaseWaiter;
 use crate::{
     BlockTime, Event, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Lease, Role, WAIT_MS_MAX,
 };
@@ -138,7 +138,7 @@ impl Governance {
                     accepted: GovernanceLimits::SEATS,
                 });
             }
-            self.line.push_back(Place {
+            self.line.push_back(LeaseWaiter {
                 account,
                 turn_since_ms: None,
             });

@@ -96,7 +96,7 @@ pub struct Lease {
 
 /// An entry in the queue of accounts that wait for the node-restart lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct LeaseWaiter {
     pub(crate) account: Address,
     /// The time since which the free node-restart lease has been reserved for this account, in milliseconds since 1970;
     /// `None` while it still waits.

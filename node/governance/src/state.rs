@@ -8,7 +8,7 @@ use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
 use crate::config::PROTOCOL_VERSION;
-use crate::records::{ApprovedChange, LapsedChange, Lease, Place, Proven, Vote};
+use crate::records::{ApprovedChange, LapsedChange, Lease, LeaseWaiter, Proven, Vote};
 use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Setting, Subject, Value};
 
 /// Bounds on the state, so that no account can make the state large.
@@ -65,7 +65,7 @@ pub struct Governance {
     pub(crate) proofs: BTreeMap<NodeId, Proven>,
     pub(crate) lease: Option<Lease>,
     /// The queue of accounts that wait for the node-restart lease.
-    pub(crate) line: VecDeque<Place>,
+    pub(crate) line: VecDeque<LeaseWaiter>,
     /// Every restart of the group after a loss of quorum, oldest first.
     pub(crate) recoveries: Vec<RecoveredHeight>,
     /// The operator accounts (permitted contract deployers), each with the height of the first block in which it has

@@ -24,7 +24,7 @@ use crate::non_members::NonMemberQuotas;
 use crate::outgoing::Outgoing;
 use crate::refusal::{Direction, Refusal, RefusalRecord};
 use crate::routes::Routes;
-use crate::settings::PeerAddress;
+use crate::settings::DialTarget;
 use crate::table::{PeerTable, find_group};
 use crate::tls::Credentials;
 
@@ -54,7 +54,7 @@ pub(crate) struct NetworkContext {
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
     /// Configured peers whose dials keep failing, and the last reason.
-    pub(crate) unreached: Mutex<HashMap<PeerAddress, String>>,
+    pub(crate) unreached: Mutex<HashMap<DialTarget, String>>,
     instance: u64,
     started: Instant,
     connections: AtomicU64,

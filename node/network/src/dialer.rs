@@ -15,7 +15,7 @@ use crate::api::Lane;
 use crate::context::NetworkContext;
 use crate::handshake::{DialOutcome, dial};
 use crate::refusal::{Direction, Refusal, RefusalReason};
-use crate::settings::PeerAddress;
+use crate::settings::DialTarget;
 use crate::tls::HandshakeFailure;
 
 /// The maximum number of resolved IP addresses that are tried for one host name.
@@ -87,7 +87,7 @@ enum DialRound {
 }
 
 /// Connects to `peer`, and reconnects whenever necessary, until `stop` is cancelled.
-pub(crate) async fn run(context: Arc<NetworkContext>, peer: PeerAddress, stop: CancellationToken) {
+pub(crate) async fn run(context: Arc<NetworkContext>, peer: DialTarget, stop: CancellationToken) {
     tokio::select! {
         () = stop.cancelled() => {}
         () = keep_connected(&context, &peer) => {}
@@ -95,7 +95,7 @@ pub(crate) async fn run(context: Arc<NetworkContext>, peer: PeerAddress, stop: C
     context.unreached.lock().remove(&peer);
 }
 
-async fn keep_connected(context: &Arc<NetworkContext>, peer: &PeerAddress) {
+async fn keep_connected(context: &Arc<NetworkContext>, peer: &DialTarget) {
     let timing = &context.config.timing;
     let mut backoff = Backoff::new(timing.redial_min, timing.redial_max);
     let mut known = peer.node_id;
@@ -157,7 +157,7 @@ fn missing_lane(context: &NetworkContext, known: Option<NodeId>) -> Option<Lane>
         .find(|lane| context.table.connection(&node_id, *lane).is_none())
 }
 
-async fn dial_name(context: &Arc<NetworkContext>, peer: &PeerAddress, lane: Lane) -> DialRound {
+async fn dial_name(context: &Arc<NetworkContext>, peer: &DialTarget, lane: Lane) -> DialRound {
     let addresses = match resolve(&peer.address, context.config.timing.handshake).await {
         Ok(addresses) => addresses,
         Err(error) => {

@@ -28,7 +28,7 @@ use crate::inbox::Inbox;
 use crate::metrics::Metrics;
 use crate::refusal::{RefusalReason, RefusalRecord};
 use crate::routes::Listener;
-use crate::settings::{PeerAddress, Settings, SettingsError};
+use crate::settings::{DialTarget, Settings, SettingsError};
 use crate::table::find_group;
 use crate::tls::Credentials;
 use crate::{dialer, listener};
@@ -150,7 +150,7 @@ async fn monitor_connections(context: Arc<NetworkContext>) {
 #[derive(Debug, Clone)]
 pub struct NetworkHandle {
     context: Arc<NetworkContext>,
-    dialers: Arc<Mutex<HashMap<PeerAddress, CancellationToken>>>,
+    dialers: Arc<Mutex<HashMap<DialTarget, CancellationToken>>>,
     reloading: Arc<Mutex<()>>,
     runtime: tokio::runtime::Handle,
 }
@@ -391,7 +391,7 @@ impl NetworkHandle {
 
     /// Returns the configured peers that have been unreachable for at least ten seconds, each with the latest error,
     /// sorted by address.
-    pub fn unreached(&self) -> Vec<(PeerAddress, String)> {
+    pub fn unreached(&self) -> Vec<(DialTarget, String)> {
         let mut peers: Vec<_> = self.context.unreached.lock().clone().into_iter().collect();
         peers.sort_by(|(one, _), (other, _)| one.address.cmp(&other.address));
         peers
@@ -444,7 +444,7 @@ impl NetworkHandle {
 
     /// Starts and stops dialer tasks so that exactly `peers` are dialled. The dialers of unchanged entries keep
     /// running.
-    fn dial(&self, peers: Vec<PeerAddress>) {
+    fn dial(&self, peers: Vec<DialTarget>) {
         let mut dialers = self.dialers.lock();
         dialers.retain(|peer, stop| {
             let stays = peers.contains(peer);

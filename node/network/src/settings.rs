@@ -50,7 +50,7 @@ impl fmt::Debug for PemText {
 
 /// Where to dial a peer: a host name or address with a port, resolved again on every dial.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct PeerAddress {
+pub struct DialTarget {
     /// The peer's host name or IP address with its port, such as `10.0.0.1:30300` or `[::1]:30300`.
     pub address: String,
     /// The nodeID that the peer at this address must have. `None` accepts any node that the blacklist and whitelist
@@ -63,7 +63,7 @@ pub struct PeerAddress {
 #[error("a peer is host:port with a port from 1 to 65535 (an IPv6 address in brackets), found {0:?}")]
 pub struct PeerAddressError(pub String);
 
-impl FromStr for PeerAddress {
+impl FromStr for DialTarget {
     type Err = PeerAddressError;
 
     fn from_str(text: &str) -> Result<Self, PeerAddressError> {
@@ -98,7 +98,7 @@ pub struct Settings {
     /// The blacklist and whitelist that control which peers may connect.
     pub lists: Lists,
     /// The peers to dial. Unlisted peers may still connect to this node.
-    pub peers: Vec<PeerAddress>,
+    pub peers: Vec<DialTarget>,
 }
 
 /// The reason why network settings are unusable. After a failed reload, the previous settings remain in effect.
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn a_peer_is_a_host_and_a_port() {
         for good in ["node-0.trade.svc:30300", "10.0.0.1:1", "[::1]:30300"] {
-            assert_eq!(good.parse::<PeerAddress>().unwrap().address, good);
+            assert_eq!(good.parse::<DialTarget>().unwrap().address, good);
         }
         for bad in [
             "",
@@ -182,7 +182,7 @@ mod tests {
             "::1:30300",
             "a b:1",
         ] {
-            assert!(bad.parse::<PeerAddress>().is_err(), "{bad}");
+            assert!(bad.parse::<DialTarget>().is_err(), "{bad}");
         }
     }
 

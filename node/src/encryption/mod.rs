@@ -53,10 +53,10 @@ pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -
     if !config.encryption.enable {
         return Ok(Engines::default());
     }
-    let keeper = Keeper::new(files, config, suite);
-    let provider = Provider::new(&Entries::read(&keeper.folder)?, &*keeper.suite)?;
-    let data_key = DataKey::open(keeper.file, &provider)?;
-    Ok(Engines::encrypted(Cipher::new(&*keeper.suite, &data_key.key)?))
+    let manager = KeyManager::new(files, config, suite);
+    let provider = Provider::new(&Entries::read(&manager.folder)?, &*manager.suite)?;
+    let data_key = DataKey::open(manager.file, &provider)?;
+    Ok(Engines::encrypted(Cipher::new(&*manager.suite, &data_key.key)?))
 }
 
 /// Provides a running node's storage engines. With encryption enabled, they are available only once the data key is.
@@ -91,17 +91,17 @@ impl DiskKey {
         if !config.encryption.enable {
             return Ok(Self { shared: None, engines });
         }
-        let mut keeper = Keeper::new(files, config, suite);
-        let shared = Arc::clone(&keeper.shared);
+        let mut manager = KeyManager::new(files, config, suite);
+        let shared = Arc::clone(&manager.shared);
         let help = "1 while the node waits for its data key, or would after a restart";
         registry.register("althing_encryption_key_failing", help, shared.failing.clone());
         let help = "1, with the cipher and the key that wraps the data key";
         registry.register("althing_encryption_info", help, shared.info.clone());
-        keeper.poll();
+        manager.poll();
         let thread = std::thread::Builder::new().name("disk-key".to_owned());
         let keep = move || {
             while !stop.is_cancelled() {
-                keeper.poll();
+                manager.poll();
                 std::thread::sleep(POLL);
             }
         };
@@ -134,7 +134,7 @@ impl DiskKey {
 }
 
 /// The state of the thread that obtains the data key and keeps it wrapped with the current wrapping key.
-struct Keeper {
+struct KeyManager {
     folder: PathBuf,
     file: PathBuf,
     suite: Arc<dyn Suite>,
@@ -144,7 +144,7 @@ struct Keeper {
     shared: Arc<Shared>,
 }
 
-impl Keeper {
+impl KeyManager {
     fn new(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -> Self {
         Self {
             folder: files.base().join(&config.encryption.key_folder),

@@ -4,7 +4,7 @@
 use althing_consensus::ConsensusStatus;
 use althing_execution::governance;
 use althing_governance::Subject;
-use althing_network::PeerAddress;
+use althing_network::DialTarget;
 use althing_replica::txpool::STANDSTILL_MS;
 use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_types::NodeId;
@@ -197,8 +197,8 @@ fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {
 }
 
 /// Returns the connection errors that may explain a missing quorum, as text to append to a status message.
-fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)]) -> String {
-    let is_missed = |peer: &PeerAddress| {
+fn dial_errors(consensus: &ConsensusStatus, unreached: &[(DialTarget, String)]) -> String {
+    let is_missed = |peer: &DialTarget| {
         !consensus.quorum_connected() && peer.node_id.is_none_or(|id| consensus.sealers.contains(&id))
     };
     let missed = unreached
@@ -399,7 +399,7 @@ mod tests {
         let unreached = [4, 5].map(|peer| {
             let address = format!("node-{peer}:30300");
             let node_id = Some(node(peer));
-            (PeerAddress { address, node_id }, "refused".to_owned())
+            (DialTarget { address, node_id }, "refused".to_owned())
         });
         assert_eq!(dial_errors(&consensus(), &unreached), "");
         let alone = ConsensusStatus {

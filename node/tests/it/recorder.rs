@@ -8,7 +8,7 @@ use std::sync::Arc;
 use alloy_primitives::{Address, B256};
 use alloy_rlp::Decodable as _;
 use althing_network::{
-    Config, Inbox, Lane, Lists, Network, NetworkHandle, PEER_PROTOCOLS, PeerAddress, PemText, ServedGroup, Settings,
+    Config, DialTarget, Inbox, Lane, Lists, Network, NetworkHandle, PEER_PROTOCOLS, PemText, ServedGroup, Settings,
 };
 use althing_replication::snapshot::Page;
 use althing_types::{GroupId, NodeId};
@@ -79,7 +79,7 @@ async fn stand_in(node: &Folder, other: &Folder, served: ServedGroup) -> (Networ
         node_id: None,
         roots: vec![text("ca.crt")],
         lists: Lists::default(),
-        peers: vec![PeerAddress {
+        peers: vec![DialTarget {
             address: format!("127.0.0.1:{}", node.ports.p2p),
             node_id: None,
         }],

@@ -62,7 +62,7 @@ pub use layout::Layout;
 pub use process::ProcessId;
 pub use view::{LocalNode, LocalView};
 
-use althing_operator::edge::{Apply, Observe, Place, WriteStatus};
+use althing_operator::edge::{Apply, Observe, PlaceNodes, WriteStatus};
 use althing_operator::governance::ChainView;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
@@ -328,7 +328,7 @@ impl Observe for LocalEdge {
     }
 }
 
-impl Place for LocalEdge {
+impl PlaceNodes for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
         self.secret_faults = given::faults(all, namespace);
         let mut placement = place::place(&self.supervisor.layout, self.first, all, namespace)?;

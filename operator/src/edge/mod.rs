@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!          ┌──────────────── one round ────────────────┐
-//! Place, Observe ─▶ plan_namespace (pure) ─▶ Apply ─▶ WriteStatus
+//! PlaceNodes, Observe ─▶ plan_namespace (pure) ─▶ Apply ─▶ WriteStatus
 //!          └────────── until no step is left ──────────┘
 //! ```
 //!
@@ -37,7 +37,7 @@ pub trait Observe {
 }
 
 /// Chooses where nodes listen and how they find each other.
-pub trait Place: Observe {
+pub trait PlaceNodes: Observe {
     /// Assigns addresses and ports to the local nodes of a namespace. An assignment changes only if the node's manifest
     /// asks for it. `all` has the manifests of every namespace, because those on one machine share its ports.
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, Self::Error>;
@@ -81,13 +81,13 @@ pub trait WriteStatus: Observe {
 
 /// All the I/O that a [`round`] of reconciliation needs: assigning addresses, observing, applying steps and writing
 /// statuses.
-pub trait Edge: Place + Apply + WriteStatus {}
+pub trait Edge: PlaceNodes + Apply + WriteStatus {}
 
-impl<E: Place + Apply + WriteStatus> Edge for E {}
+impl<E: PlaceNodes + Apply + WriteStatus> Edge for E {}
 
 /// Assigns the nodes' addresses, observes a namespace and returns its plan, without applying it. Fails if the
 /// operator's I/O layer does.
-pub fn plan_once<E: Place>(
+pub fn plan_once<E: PlaceNodes>(
     edge: &mut E,
     all: &Manifests,
     manifests: &NamespaceManifests,

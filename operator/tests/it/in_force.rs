@@ -1,7 +1,7 @@
 //! One wrong manifest costs its neighbours nothing: what was accepted stays in force, and what is new waits alone.
 
 use althing_crds::v1alpha1::DeletionPolicy;
-use althing_operator::edge::Place;
+use althing_operator::edge::PlaceNodes;
 use althing_operator::in_force;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::name::{ConsortiumName, GroupName, NodeName};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::Attestation;
 use althing_operator::controller::attestation::Statement;
-use althing_operator::edge::{Apply, Observe, Place, WriteStatus, round};
+use althing_operator::edge::{Apply, Observe, PlaceNodes, WriteStatus, round};
 use althing_operator::manifest::{Manifests, NamespaceManifests, SourceFile, read};
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use althing_operator::pki::{IssuerMaterial, PrivateKey, inspect, issue, request, trust_hash};
@@ -195,7 +195,7 @@ impl Observe for MemoryEdge {
     }
 }
 
-impl Place for MemoryEdge {
+impl PlaceNodes for MemoryEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, MemoryError> {
         let mut placement = Placement::new();
         let mut step = 0;

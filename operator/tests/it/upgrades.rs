@@ -1,6 +1,6 @@
 //! A new image runs on one node, the canary, stops where it ends, and is taken back without a wait.
 
-use althing_operator::edge::{Observe, Place};
+use althing_operator::edge::{Observe, PlaceNodes};
 use althing_operator::manifest::Manifests;
 use althing_operator::plan::disruption::CANARY_SECONDS;
 use althing_operator::plan::{NamespacePlan, Run, Step};

@@ -19,10 +19,10 @@ const SUMMARY: u64 = u64::MAX;
 
 /// A shared handle to a group's consensus vote log, which is either a [`VoteLog`] file or in an external database.
 #[derive(Clone, Debug)]
-pub struct Votes(Arc<Mutex<Place>>);
+pub struct Votes(Arc<Mutex<Location>>);
 
 #[derive(Debug)]
-enum Place {
+enum Location {
     File(VoteLog),
     Store(StoredVotes),
 }
@@ -189,29 +189,29 @@ impl StoredVotes {
 
 impl From<VoteLog> for Votes {
     fn from(log: VoteLog) -> Self {
-        Self(Arc::new(Place::File(log).into()))
+        Self(Arc::new(Location::File(log).into()))
     }
 }
 
 impl Votes {
     pub(super) fn in_store(votes: StoredVotes) -> Self {
-        Self(Arc::new(Place::Store(votes).into()))
+        Self(Arc::new(Location::Store(votes).into()))
     }
 
     /// Appends a record for `height`, which is durable after the next `sync`. Fails if the payload is too large or the
     /// write fails.
     pub fn append(&self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
-            Place::File(log) => log.append(height, payload),
-            Place::Store(votes) => votes.append(height, payload),
+            Location::File(log) => log.append(height, payload),
+            Location::Store(votes) => votes.append(height, payload),
         }
     }
 
     /// Appends a record that makes all earlier records for `height` obsolete.
     pub fn supersede(&self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
-            Place::File(log) => log.supersede(height, payload),
-            Place::Store(votes) => {
+            Location::File(log) => log.supersede(height, payload),
+            Location::Store(votes) => {
                 votes.forget(|of| of == height);
                 votes.append(height, payload)
             }
@@ -221,8 +221,8 @@ impl Votes {
     /// Marks the records below `height` as obsolete. They may be deleted only later.
     pub fn reset_below(&self, height: u64) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
-            Place::File(log) => log.reset_below(height),
-            Place::Store(votes) => {
+            Location::File(log) => log.reset_below(height),
+            Location::Store(votes) => {
                 votes.forget(|of| of < height);
                 Ok(())
             }
@@ -233,16 +233,16 @@ impl Votes {
     /// database.
     pub fn sync(&self) -> Result<(), VoteLogError> {
         match &mut *self.0.lock() {
-            Place::File(log) => log.sync(),
-            Place::Store(votes) => Ok(votes.sync()?),
+            Location::File(log) => log.sync(),
+            Location::Store(votes) => Ok(votes.sync()?),
         }
     }
 
     /// Returns the fencing token of the last write to the external database, or `None` if the log is a file.
     pub(super) fn owner(&self) -> Option<Owner> {
         match &*self.0.lock() {
-            Place::File(_) => None,
-            Place::Store(votes) => Some(votes.claim.owner().clone()),
+            Location::File(_) => None,
+            Location::Store(votes) => Some(votes.claim.owner().clone()),
         }
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use althing_types::NodeId;
 
-use super::message::{Connection, Outlet, Sent};
+use super::message::{Connection, RouterOutput, Sent};
 use super::quota::{Agency, Held, Quotas, Sender};
 use super::topic::{Kind, Subscriber};
 use super::wire::PeerMessage;
@@ -238,7 +238,7 @@ impl Directory {
 
     /// Sends this node's topic list to the peers that lack it, and periodically reports to each peer which version of
     /// its list this node has.
-    pub(super) fn exchange(&mut self, now: Duration, out: &mut impl Outlet) {
+    pub(super) fn exchange(&mut self, now: Duration, out: &mut impl RouterOutput) {
         if std::mem::take(&mut self.changed) {
             self.topics.version = self.next_number();
             self.topics.list();

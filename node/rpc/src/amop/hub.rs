@@ -13,7 +13,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-use super::message::{Connection, Event, FromApplication, Outlet, Sent, ToApplication};
+use super::message::{Connection, Event, FromApplication, RouterOutput, Sent, ToApplication};
 use super::router::Router;
 
 /// The interval at which [`Amop::tick`] must be called.
@@ -44,7 +44,7 @@ struct Outputs {
     events: Family<[(&'static str, &'static str); 1], Counter>,
 }
 
-impl Outlet for Outputs {
+impl RouterOutput for Outputs {
     fn push(&mut self, connection: Connection, message: ToApplication) -> bool {
         let pushed = self
             .applications

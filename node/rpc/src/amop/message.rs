@@ -127,7 +127,7 @@ pub(super) enum Event {
 }
 
 /// The interface through which the router sends messages and updates metrics. Its methods must not block.
-pub(super) trait Outlet {
+pub(super) trait RouterOutput {
     /// Queues a message for a local application. Returns false if its connection has no room.
     fn push(&mut self, connection: Connection, message: ToApplication) -> bool;
     fn send(&mut self, peer: &NodeId, payload: Bytes) -> Sent;

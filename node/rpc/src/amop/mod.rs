@@ -7,7 +7,7 @@
 //! channel ──▶ Application ──▶ Amop (lock, clock, metrics) ◀── peers' messages, ticks
 //!                               │
 //!                             Router (pure): directory of topics, requests under way, private topics, quotas
-//!                               │ Outlet
+//!                               │ RouterOutput
 //!                               ▼
 //!                     applications and peers
 //! ```

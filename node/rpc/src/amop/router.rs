@@ -12,7 +12,7 @@ use rand::{Rng as _, SeedableRng as _};
 
 use super::commitments::{ANSWER_WITHIN, Commitments, REVEAL_AFTER, commitment};
 use super::directory::Directory;
-use super::message::{Connection, Event, FromApplication, Outlet, Sent, Seq, ToApplication, code};
+use super::message::{Connection, Event, FromApplication, RouterOutput, Sent, Seq, ToApplication, code};
 use super::private::Publications;
 use super::quota::{Held, Quotas, Sender};
 use super::requests::{Attempt, Request, Requests};
@@ -67,7 +67,7 @@ impl Router {
         from: Connection,
         message: FromApplication,
         now: Duration,
-        out: &mut impl Outlet,
+        out: &mut impl RouterOutput,
     ) {
         let sender = Sender::Application(from);
         match message {
@@ -123,7 +123,7 @@ impl Router {
         }
     }
 
-    pub(super) fn on_peer(&mut self, node: NodeId, payload: Bytes, now: Duration, out: &mut impl Outlet) {
+    pub(super) fn on_peer(&mut self, node: NodeId, payload: Bytes, now: Duration, out: &mut impl RouterOutput) {
         let Some(sender) = self.directory.sender(node) else {
             return;
         };
@@ -175,7 +175,7 @@ impl Router {
         }
     }
 
-    pub(super) fn on_disconnect(&mut self, gone: Connection, now: Duration, out: &mut impl Outlet) {
+    pub(super) fn on_disconnect(&mut self, gone: Connection, now: Duration, out: &mut impl RouterOutput) {
         self.set_topics(gone, &[]);
         for request in self
             .requests
@@ -190,7 +190,7 @@ impl Router {
         );
     }
 
-    pub(super) fn on_peer_down(&mut self, gone: NodeId, now: Duration, out: &mut impl Outlet) {
+    pub(super) fn on_peer_down(&mut self, gone: NodeId, now: Duration, out: &mut impl RouterOutput) {
         self.directory.peer_down(gone, &mut self.quotas);
         self.try_next_if(
             |attempt, _| matches!(attempt, Attempt::Peer(at, _) if *at == gone),
@@ -199,7 +199,7 @@ impl Router {
         );
     }
 
-    pub(super) fn on_tick(&mut self, now: Duration, out: &mut impl Outlet) {
+    pub(super) fn on_tick(&mut self, now: Duration, out: &mut impl RouterOutput) {
         self.try_next_if(|_, deadline| now >= deadline, now, out);
         self.directory.exchange(now, out);
         for check in self.publications.due_checks(&self.directory, now) {
@@ -291,7 +291,7 @@ impl Router {
         body: &Body,
         to: &[Subscriber],
         now: Duration,
-        out: &mut impl Outlet,
+        out: &mut impl RouterOutput,
     ) -> bool {
         let (here, elsewhere): (Vec<Subscriber>, Vec<Subscriber>) = to.iter().partition(|it| it.node == self.own);
         let by_node: Vec<&[Subscriber]> = elsewhere.chunk_by(|one, next| one.node == next.node).collect();
@@ -328,7 +328,7 @@ impl Router {
         whole
     }
 
-    fn start(&mut self, mut request: Request, now: Duration, out: &mut impl Outlet) {
+    fn start(&mut self, mut request: Request, now: Duration, out: &mut impl RouterOutput) {
         let sender = request.sender;
         let bytes = request.body.bytes().len();
         if !self.quotas.spend(sender, 1, bytes, now) || !self.quotas.hold(sender, request.held()) {
@@ -349,7 +349,7 @@ impl Router {
     /// Sends the hash of an authentication challenge to the subscriber's node, and delays the challenge itself by at
     /// least `REVEAL_AFTER`, even for a local subscriber. The `commitments` module explains how this prevents relay
     /// attacks.
-    fn announce(&mut self, request: Request, to: NodeId, now: Duration, out: &mut impl Outlet) {
+    fn announce(&mut self, request: Request, to: NodeId, now: Duration, out: &mut impl RouterOutput) {
         if to != self.own {
             match out.send(&to, PeerMessage::Commit(commitment(&request.body)).encode()) {
                 Sent::Queued => {}
@@ -361,13 +361,13 @@ impl Router {
         self.requests.insert(attempt, request, now + REVEAL_AFTER);
     }
 
-    fn try_next_if(&mut self, failed: impl Fn(&Attempt, Duration) -> bool, now: Duration, out: &mut impl Outlet) {
+    fn try_next_if(&mut self, failed: impl Fn(&Attempt, Duration) -> bool, now: Duration, out: &mut impl RouterOutput) {
         for request in self.requests.take_if(|attempt, _, deadline| failed(attempt, deadline)) {
             self.try_next(request, now, out);
         }
     }
 
-    fn try_next(&mut self, mut request: Request, now: Duration, out: &mut impl Outlet) {
+    fn try_next(&mut self, mut request: Request, now: Duration, out: &mut impl RouterOutput) {
         while let Some(subscriber) = request.untried.pop() {
             let attempt = if subscriber.node == self.own {
                 request.failure = code::NO_APPLICATION;
@@ -390,7 +390,7 @@ impl Router {
         self.finish(&request, request.failure, Bytes::new(), event, out);
     }
 
-    fn ask_application(&mut self, request: &Request, number: u64, out: &mut impl Outlet) -> Option<Attempt> {
+    fn ask_application(&mut self, request: &Request, number: u64, out: &mut impl RouterOutput) -> Option<Attempt> {
         let subscription = self.directory.subscription(number)?;
         let connection = subscription.connection;
         let body = match request.body.challenged() {
@@ -407,7 +407,7 @@ impl Router {
             .then_some(Attempt::Application(connection, seq))
     }
 
-    fn ask_peer(&mut self, request: &mut Request, to: Subscriber, out: &mut impl Outlet) -> Option<Attempt> {
+    fn ask_peer(&mut self, request: &mut Request, to: Subscriber, out: &mut impl RouterOutput) -> Option<Attempt> {
         let id = self.random.next_u64();
         let message = PeerMessage::Request {
             id,
@@ -438,7 +438,7 @@ impl Router {
         result: i32,
         body: Bytes,
         now: Duration,
-        out: &mut impl Outlet,
+        out: &mut impl RouterOutput,
     ) {
         let Some(mut request) = self.requests.take(&attempt, now) else {
             return;
@@ -454,7 +454,7 @@ impl Router {
         }
     }
 
-    fn finish(&mut self, request: &Request, result: i32, body: Bytes, event: Event, out: &mut impl Outlet) {
+    fn finish(&mut self, request: &Request, result: i32, body: Bytes, event: Event, out: &mut impl RouterOutput) {
         self.quotas.release(request.sender, request.held());
         out.count(event);
         reply(request, result, body, out);
@@ -472,7 +472,7 @@ fn at<'a>(node: NodeId, numbers: impl IntoIterator<Item = &'a u64>) -> impl Iter
 
 /// Validates the body of an application's message. If it is malformed or too long, sends an error to the application
 /// and returns `None`.
-fn parse(from: Connection, seq: Seq, body: Bytes, out: &mut impl Outlet) -> Option<Body> {
+fn parse(from: Connection, seq: Seq, body: Bytes, out: &mut impl RouterOutput) -> Option<Body> {
     let (event, result) = match body.len() {
         ..=BODY_BYTES_MAX => (Event::Malformed, code::NO_NODE),
         _ => (Event::Refused, code::REFUSED),
@@ -485,7 +485,7 @@ fn parse(from: Connection, seq: Seq, body: Bytes, out: &mut impl Outlet) -> Opti
     body
 }
 
-fn reply(request: &Request, result: i32, body: Bytes, out: &mut impl Outlet) {
+fn reply(request: &Request, result: i32, body: Bytes, out: &mut impl RouterOutput) {
     let mut send = |result, body| match request.sender {
         Sender::Application(to) => out.push(
             to,

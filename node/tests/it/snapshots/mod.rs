@@ -10,7 +10,7 @@ use std::time::Duration;
 use alloy_primitives::{Address, TxKind, U256, address};
 use alloy_sol_types::{SolCall, sol};
 use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
-use althing_network::{Config, Inbound, Lane, Lists, Network, PeerAddress, PemText, ServedGroup, Settings};
+use althing_network::{Config, DialTarget, Inbound, Lane, Lists, Network, PemText, ServedGroup, Settings};
 use althing_replication::snapshot::{Ask, Item};
 use althing_types::{FiscoRequest, GroupId, NodeId};
 use prometheus_client::registry::Registry;
@@ -171,7 +171,7 @@ pub(crate) fn forger(
     mut change: impl FnMut(u16, &mut [u8]) + Send + 'static,
 ) -> Background {
     let text = |name: &str| PemText::new(name, std::fs::read_to_string(own.file(&identity(name))).unwrap());
-    let address = |folder: &Folder| PeerAddress {
+    let address = |folder: &Folder| DialTarget {
         address: format!("127.0.0.1:{}", folder.ports.p2p),
         node_id: None,
     };

@@ -9,9 +9,7 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, Bytes, TxKind, hex};
 use alloy_rlp::RlpEncodable;
-use althing_network::{
-    Config, Inbox, Lane, Lists, Network, NetworkHandle, PeerAddress, PemText, ServedGroup, Settings,
-};
+use althing_network::{Config, DialTarget, Inbox, Lane, Lists, Network, NetworkHandle, PemText, ServedGroup, Settings};
 use althing_types::{B256, GroupId, NodeId};
 use prometheus_client::registry::Registry;
 use serde_json::json;
@@ -65,7 +63,7 @@ impl Outsider {
             node_id: None,
             roots: vec![PemText::new("ca.crt", text("ca.crt"))],
             lists: Lists::default(),
-            peers: vec![PeerAddress {
+            peers: vec![DialTarget {
                 address: format!("127.0.0.1:{}", folder.ports.p2p),
                 node_id: None,
             }],

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_network::{Lane, NetworkEvent, PeerAddress, RefusalReason, SendOutcome};
+use althing_network::{DialTarget, Lane, NetworkEvent, RefusalReason, SendOutcome};
 use bytes::Bytes;
 
 use super::pki::{Authority, NodeFiles, chain};
@@ -273,7 +273,7 @@ async fn a_peer_may_be_a_name_that_answers_only_later() {
     let mut fixed = config();
     fixed.listen = reserved.local_address();
     reserved.shutdown().await;
-    let name = PeerAddress {
+    let name = DialTarget {
         address: format!("localhost:{}", fixed.listen.port()),
         node_id: Some(a.node_id),
     };
@@ -313,7 +313,7 @@ async fn the_same_peer_listed_twice_is_connected_once() {
     let (root, a, b) = parties();
     let peer: Running = start(&a, &root, &[]).await;
     let mut wanted = settings(&b, &root, &[&peer]);
-    wanted.peers.push(PeerAddress {
+    wanted.peers.push(DialTarget {
         address: format!("localhost:{}", peer.local_address().port()),
         node_id: None,
     });

@@ -1,6 +1,6 @@
 //! Refused peers, counted by reason on the accepting side.
 
-use althing_network::{Direction, Lane, PeerAddress, RefusalReason, Serial};
+use althing_network::{DialTarget, Direction, Lane, RefusalReason, Serial};
 use althing_sm_tls::HANDSHAKE_IDENTIFIER;
 
 use super::edition;
@@ -345,7 +345,7 @@ async fn dial_is_refused_when_an_unexpected_node_answers() {
     let mut wanted = settings(&files, &house.root, &[]);
     let expected = house.agency.node("node-2").node_id;
     let address = house.node.local_address().to_string();
-    wanted.peers = vec![PeerAddress {
+    wanted.peers = vec![DialTarget {
         address,
         node_id: Some(expected),
     }];

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_network::{
-    Config, Inbound, Inbox, Lane, Lists, Network, NetworkEvent, NetworkHandle, PeerAddress, PemText, RefusalReason,
+    Config, DialTarget, Inbound, Inbox, Lane, Lists, Network, NetworkEvent, NetworkHandle, PemText, RefusalReason,
     ServedGroup, Settings,
 };
 use althing_types::{B256, GroupId, NodeId};
@@ -163,8 +163,8 @@ pub(crate) fn settings(files: &NodeFiles, root: &Authority, peers: &[&Running]) 
     }
 }
 
-pub(crate) fn at(address: SocketAddr) -> PeerAddress {
-    PeerAddress {
+pub(crate) fn at(address: SocketAddr) -> DialTarget {
+    DialTarget {
         address: address.to_string(),
         node_id: None,
     }

@@ -11,7 +11,7 @@ use althing_types::NodeId;
 use bytes::Bytes;
 
 use super::hub::TICK;
-use super::message::{Connection, Event, FromApplication, Outlet, Sent, Seq, ToApplication};
+use super::message::{Connection, Event, FromApplication, RouterOutput, Sent, Seq, ToApplication};
 use super::router::Router;
 use super::topic::Body;
 
@@ -44,7 +44,7 @@ struct Lines {
     refuses: bool,
 }
 
-impl Outlet for Lines {
+impl RouterOutput for Lines {
     fn push(&mut self, connection: Connection, message: ToApplication) -> bool {
         self.pushed.entry(connection.number).or_default().push(message);
         true
