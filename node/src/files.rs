@@ -226,23 +226,15 @@ impl NodeFiles {
 
     /// Returns the peer addresses from `config.ini` and the optional `nodes.json`, without duplicates.
     fn peers(&self, config: &NodeConfig) -> Result<Vec<DialTarget>, FilesError> {
-        let mut addresses: Vec<String> = config.p2p.nodes.iter().map(ToString::to_string).collect();
+        let mut addresses = config.p2p.nodes.clone();
         let file = self.nodes_json(config);
         if file.exists() {
             let text = read(&file, "make it readable or remove it")?;
-            addresses.extend(parse_nodes_json(&name(&file), &text)?.iter().map(ToString::to_string));
+            addresses.extend(parse_nodes_json(&name(&file), &text)?);
         }
         addresses.sort();
         addresses.dedup();
-        let parse = |address: &String| {
-            address
-                .parse()
-                .map_err(|e: althing_network::PeerAddressError| FilesError::Value {
-                    file: self.config_file.clone(),
-                    what: format!("[p2p]: {e}"),
-                })
-        };
-        addresses.iter().map(parse).collect()
+        Ok(addresses.into_iter().map(DialTarget::from).collect())
     }
 
     /// Returns the folder that holds the data of all groups.

@@ -2,11 +2,10 @@
 //! and the peers to dial. The caller reads and watches the files, and passes their contents in.
 
 use std::fmt;
-use std::str::FromStr;
 
 use althing_crypto::Curve;
 use althing_types::NodeId;
-use althing_types::text::shortened;
+use althing_types::config::PeerAddress;
 use zeroize::Zeroizing;
 
 use crate::lists::Lists;
@@ -58,28 +57,11 @@ pub struct DialTarget {
     pub node_id: Option<NodeId>,
 }
 
-/// The error for a string that is not a valid `host:port` address.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a peer is host:port with a port from 1 to 65535 (an IPv6 address in brackets), found {0:?}")]
-pub struct PeerAddressError(pub String);
-
-impl FromStr for DialTarget {
-    type Err = PeerAddressError;
-
-    fn from_str(text: &str) -> Result<Self, PeerAddressError> {
-        let bad = || PeerAddressError(shortened(text, 300));
-        let (host, port) = text.rsplit_once(':').ok_or_else(bad)?;
-        let bare_v6 = host.contains(':') && !(host.starts_with('[') && host.ends_with(']'));
-        let odd = host.chars().any(|c| c.is_whitespace() || c.is_control());
-        if host.is_empty() || host.len() > 255 || bare_v6 || odd {
-            return Err(bad());
-        }
-        match port.parse::<u16>() {
-            Ok(1..) => Ok(Self {
-                address: text.to_owned(),
-                node_id: None,
-            }),
-            _ => Err(bad()),
+impl From<PeerAddress> for DialTarget {
+    fn from(address: PeerAddress) -> Self {
+        Self {
+            address: address.to_string(),
+            node_id: None,
         }
     }
 }
@@ -170,7 +152,7 @@ mod tests {
     #[test]
     fn a_peer_is_a_host_and_a_port() {
         for good in ["node-0.trade.svc:30300", "10.0.0.1:1", "[::1]:30300"] {
-            assert_eq!(good.parse::<DialTarget>().unwrap().address, good);
+            assert_eq!(DialTarget::from(good.parse::<PeerAddress>().unwrap()).address, good);
         }
         for bad in [
             "",
@@ -182,7 +164,7 @@ mod tests {
             "::1:30300",
             "a b:1",
         ] {
-            assert!(bad.parse::<DialTarget>().is_err(), "{bad}");
+            assert!(bad.parse::<PeerAddress>().is_err(), "{bad}");
         }
     }
 

@@ -5,11 +5,8 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use althing_ledger::storage::StoreError;
-use althing_types::store::{CA_FILE, URI_FILE};
+use althing_types::store::{CA_FILE, CLIENT_FILE, URI_FILE};
 use parking_lot::Mutex;
-
-/// The name of the optional PEM file, next to `uri`, that holds the node's TLS client certificate and private key.
-pub const CLIENT_FILE: &str = "client.pem";
 
 /// The system's root certificates on Debian and Alpine, Red Hat, and SUSE.
 const SYSTEM_ROOTS: [&str; 3] = [

@@ -32,7 +32,6 @@ use althing_ledger::storage::{Store, StoreError};
 use althing_types::config::StorageEngine;
 use althing_types::{GroupId, NodeId};
 
-pub use files::CLIENT_FILE;
 use files::{Files, Scheme};
 
 /// Returns a handle to the external database of a node's group, configured by the files in `folder`. It connects, and

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 pub const URI_FILE: &str = "uri";
 /// The name of an optional PEM file, beside [`URI_FILE`], with the CA certificates that verify the database server.
 pub const CA_FILE: &str = "ca.crt";
+/// The name of an optional PEM file, beside [`URI_FILE`], with the node's TLS client certificate and private key.
+pub const CLIENT_FILE: &str = "client.pem";
 
 /// The status of a group's external database as one node sees it. `althing_status` reports it as `stores.<group>`, even
 /// before the group has started.

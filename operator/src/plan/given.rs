@@ -4,14 +4,12 @@
 //! listed keys to the node or agent as files. The constructors of [`GivenSecret`] list every kind of such a Secret.
 
 use althing_crds::v1alpha1::{NodeSpec, NodeStorage, StorageEngine, StoreConnection};
-use althing_types::store::{CA_FILE, URI_FILE};
+use althing_types::store::{CA_FILE, CLIENT_FILE, URI_FILE};
 use althing_types::{backup, encryption};
 use serde::Serialize;
 
 use super::agent::URLS_FILE;
 
-/// The optional key of a database connection that holds a client certificate and its private key.
-const CLIENT_FILE: &str = "client.pem";
 const CONNECTION_FOLDER: &str = "store";
 
 /// The label with which a Secret on Kubernetes names the object that may use it.

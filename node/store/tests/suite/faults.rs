@@ -126,7 +126,7 @@ pub(crate) fn tls_verifies_both_sides(engine: Engine) {
     assert_refused(database.store().check(), "not valid for name");
     database.edit_uri(|uri| uri + on);
     database.store().check().unwrap();
-    std::fs::remove_file(database.folder.path().join(althing_store::CLIENT_FILE)).unwrap();
+    std::fs::remove_file(database.folder.path().join(althing_types::store::CLIENT_FILE)).unwrap();
     database.store().check().unwrap_err();
     std::fs::remove_file(database.folder.path().join("ca.crt")).unwrap();
     assert_refused(database.store().check(), "ca.crt");

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_operator::controller::bridge::recorded_agents;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgentName, NodeName};
+use althing_operator::name::NodeName;
 use althing_operator::plan::{GivenSecret, SecretFaults, SecretLabel};
 use althing_operator::status::ObjectRef;
 
@@ -51,13 +52,8 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
     }
     for (name, bridge) in manifests.bridges.iter().filter(|(_, it)| it.spec.contracts.is_some()) {
         // The agent of a removed signer keeps running with the shared Secret until the contracts drop it. Only the status lists it.
-        let recorded = bridge
-            .status
-            .iter()
-            .flat_map(|status| &status.signers)
-            .filter_map(|signer| manifests.agencies.get_key_value(signer.agency.as_str()))
-            .filter(|(_, agency)| agency.spec.external.is_none())
-            .map(|(agency, _)| AgentName::new(name.clone(), agency.clone()));
+        let signers = bridge.status.as_ref().map_or(&[][..], |status| &status.signers);
+        let recorded = recorded_agents(name, signers).map(|(agent, _)| agent);
         for agent in manifests.agents_of(name).chain(recorded).collect::<BTreeSet<_>>() {
             if let Some(secret) = bridge.spec.endpoints_secret(agent.agency().as_str()) {
                 add(

@@ -1,6 +1,7 @@
 //! Start-up errors, which must name the file, the problem and the remedy.
 
-use althing_network::{DialTarget, Network, PemText, Settings, StartError};
+use althing_network::{Network, PemText, Settings, StartError};
+use althing_types::config::PeerAddress;
 use prometheus_client::registry::Registry;
 
 use super::edition;
@@ -159,7 +160,7 @@ async fn a_peer_nobody_can_resolve_does_not_keep_a_node_from_starting() {
     let mut wanted = settings(&agency.node("node-0"), &root, &[&other]);
     wanted
         .peers
-        .push("no-such-host.invalid:30300".parse::<DialTarget>().unwrap());
+        .push("no-such-host.invalid:30300".parse::<PeerAddress>().unwrap().into());
     let node = super::running::start_with(config(), wanted).await;
     node.is_connected_to(&other.node_id()).await;
 }
