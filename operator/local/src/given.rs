@@ -58,13 +58,13 @@ fn fault(all: &Manifests, namespace: &Namespace, secret: &GivenSecret) -> Option
 pub(super) fn write(layout: &Layout, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
     for process in &plan.desired.processes {
         let home = layout.node(&plan.namespace, &process.node);
-        for folder in GivenSecret::NODE_FOLDERS {
+        for (folder, files) in GivenSecret::NODE_FOLDERS {
             let secrets = plan.desired.secrets.get(&process.node).into_iter().flatten();
             let secrets: Vec<_> = secrets.filter(|it| it.folder == folder).cloned().collect();
             if secrets.is_empty() {
-                let files = home.join(folder).read_dir().into_iter().flatten().flatten();
                 files
-                    .map(|file| file.path())
+                    .iter()
+                    .map(|file| home.join(folder).join(file))
                     .filter(|it| it.is_file())
                     .try_for_each(|it| durable::remove(&it))?;
             }

@@ -49,8 +49,12 @@ pub struct GivenSecret {
 }
 
 impl GivenSecret {
-    /// Every folder in which a node outside a container can have the files of a Secret.
-    pub const NODE_FOLDERS: [&str; 3] = [CONNECTION_FOLDER, encryption::KEY_FOLDER, backup::SECRET_FOLDER];
+    /// Every folder in which a node outside a container can have the files of a Secret, with their possible names.
+    pub const NODE_FOLDERS: [(&str, &[&str]); 3] = [
+        (CONNECTION_FOLDER, &[URI_FILE, CLIENT_FILE, CA_FILE]),
+        (encryption::KEY_FOLDER, encryption::FILES),
+        (backup::SECRET_FOLDER, backup::SECRET_FILES),
+    ];
 
     /// Lists the Secrets that a Node names.
     pub fn of_node(spec: &NodeSpec, is_in_container: bool) -> Vec<Self> {
