@@ -20,7 +20,8 @@ impl GovernanceLimits {
     pub const MEMBERS: usize = 1_024;
     /// The maximum number of committee seats, which is the same as in a genesis.
     pub const SEATS: usize = 256;
-    /// The maximum number of subjects on which one account has votes that are open or have recently ended.
+    /// The maximum number of subjects (such as a node's role or a setting) on which one account has votes that
+    /// are open or have recently ended.
     pub const VOTES_OF_AN_ACCOUNT: usize = 16;
     /// The maximum number of role changes that are approved but not yet applied.
     pub const APPROVED: usize = 64;

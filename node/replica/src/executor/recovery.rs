@@ -48,8 +48,9 @@ impl Executor {
         }
     }
 
-    /// Returns the quorum-recovery document that a peer's block records, if any. Fails unless this agrees with the
-    /// recovery, or the lack of one, that this node follows at that height.
+    /// Returns the recovery in a peer's block, if any: the signed document that restarts a group with new sealers.
+    /// Fails unless the block has exactly the recovery that this node's administrator has installed for that height,
+    /// or none if none is installed.
     pub(super) fn recovery_of(&self, block: &Block) -> Result<Option<BlockRecovery>, ImportError> {
         let context = &self.context;
         let carried = context.assembler.carried(&context.ledger, &self.head(), block);

@@ -169,7 +169,8 @@ mod tests {
         let mut manifests = Fixture::four_agencies().manifests;
         let mut checked = |recorded: &str| {
             let mut bridge = Bridge::new("rlc", from_value(spec.clone()).unwrap());
-            bridge.status = from_value(json!({"signers": [{"agency": recorded, "account": address}]})).unwrap();
+            bridge.status =
+                from_value(json!({"signers": [{"agency": recorded, "account": address, "reason": "Ready"}]})).unwrap();
             manifests.bridges.insert(BridgeName::new("rlc").unwrap(), bridge);
             let secrets = unmounted(&NamespaceObjects::new(), &manifests).into_iter();
             secrets.map(|(_, secret)| secret.name).collect::<Vec<_>>()

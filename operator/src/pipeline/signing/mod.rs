@@ -90,8 +90,9 @@ fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) ->
 }
 
 impl Outcomes {
-    /// Returns the signatures that are up to date, and adds the missing ones to `orders`. `echoes` has the local
-    /// agencies' own bundles of public data as received back from the network.
+    /// Collects the local agencies' valid signatures over the data that they publish to other agencies, such as node
+    /// addresses. For each missing or outdated signature, adds a signing request to `orders`, which the edge carries
+    /// out. `echoes` has the local agencies' own published data as received back from the network.
     pub(crate) fn sign(
         &self,
         ctx: &Context<'_>,
