@@ -99,7 +99,10 @@ async fn newest_survivor(
                 "warning: Node {name} runs and may have the newest block: {error:#}"
             )),
             Err(error) => {
-                bail!("Node {name} runs and may have the newest block; --force continues without it: {error:#}")
+                bail!(
+                    "Node {name} runs and may have the newest block, but it does not answer ({error:#}). Wait for it or \
+                     restart it; --force gives up any blocks that only this node has"
+                )
             }
         }
     }

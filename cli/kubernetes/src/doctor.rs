@@ -1,6 +1,5 @@
 //! The checks that `doctor` adds on a cluster: the operator, the conditions of objects, and the nodes' pods and volumes.
 
-use althing_bridge_types::Cause;
 use althing_cli::doctor::{Finding, Subject, Symptom};
 use althing_cli::metrics::{Sample, named};
 use althing_cli::status::{Answer, Answers, Unreachable};
@@ -83,26 +82,10 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
         Symptom::SealersShareStore { .. } => *reason == Reason::SealersShareStore,
         Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
         Symptom::ConsensusStalled => *reason == Reason::ConsensusStalled,
-        Symptom::Agent { cause } => *reason == reason_of(cause),
+        Symptom::Agent { cause } => *reason == Reason::from(cause),
         _ => false,
     };
     has_same_cause && shared.severity <= condition.severity
-}
-
-/// Returns the reason under which the operator records an agent's problem in the conditions of its Bridge.
-const fn reason_of(cause: Cause) -> Reason {
-    match cause {
-        Cause::Deficit => Reason::Deficit,
-        Cause::Unreconciled => Reason::Unreconciled,
-        Cause::WrongContracts => Reason::WrongContracts,
-        Cause::BadConfig | Cause::WrongChain => Reason::WrongEndpoints,
-        Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Reason::EndpointsFail,
-        Cause::CatchingUp => Reason::Progressing,
-        Cause::NotASigner => Reason::NotASigner,
-        Cause::NoGas => Reason::NoGas,
-        Cause::TransactionsStuck | Cause::Undeliverable => Reason::TransfersStuck,
-        Cause::FalseSignature => Reason::FalseSignature,
-    }
 }
 
 /// Returns a warning, with its object, for each status condition in the namespace that reports a risk.
@@ -213,6 +196,7 @@ pub(crate) async fn log(pods: Api<Pod>, node: &NodeName) -> anyhow::Result<Strin
 mod tests {
     use super::*;
     use crate::testing::{healthy, node_name};
+    use althing_bridge_types::Cause;
 
     #[test]
     fn volume_is_reported_only_beyond_its_limit() {

@@ -116,8 +116,8 @@ async fn announce(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnaps
 mod tests {
     use std::sync::{Arc, mpsc};
 
-    use althing_crds::v1alpha1::{NodeStorage, StoreConnection, StorePhase};
-    use althing_operator::plan::{DesiredStore, Disruption, DisruptionReason, ObservedProcess, ProcessState, Verdict};
+    use althing_crds::v1alpha1::StoreConnection;
+    use althing_operator::plan::{Disruption, DisruptionReason, GivenSecret, ObservedProcess, ProcessState, Verdict};
     use http_body_util::BodyExt;
     use hyper::{Method, Request, Response};
     use kube::Client;
@@ -238,18 +238,12 @@ mod tests {
     #[tokio::test]
     async fn pod_is_kept_when_the_secret_of_its_store_is_gone() {
         let mut snapshot = NamespaceSnapshot::restarting(&["node-0"]);
-        let storage = NodeStorage {
-            connection: Some(StoreConnection {
-                secret_name: "database".to_owned(),
-                ca_secret_name: None,
-            }),
-            ..NodeStorage::default()
+        let connection = StoreConnection {
+            secret_name: "database".to_owned(),
+            ca_secret_name: None,
         };
-        let store = DesiredStore {
-            storage,
-            phase: StorePhase::Stored,
-        };
-        snapshot.plan.desired.stores.insert(node("node-0"), store);
+        let secrets = GivenSecret::of_connection(&connection, "store");
+        snapshot.plan.desired.secrets.insert(node("node-0"), secrets);
         let running = ObservedProcess {
             process: snapshot.process("node-0"),
             state: ProcessState::Ready,

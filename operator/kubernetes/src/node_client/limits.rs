@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn pruning_status_counts_against_the_limit() {
-        let past = json!({"keptBy": vec!["07".repeat(64); 1000], "waits": "x".repeat(2 << 20)});
+        let oldest = althing_types::available_range::Oldest::default();
+        let past = json!({"oldest": oldest, "keptBy": vec!["07".repeat(64); 1000], "waits": "x".repeat(2 << 20)});
         let report: NodeStatus = serde_json::from_value(json!({"groups": {"7": {"past": past}}})).unwrap();
         assert!(limit_report(report.clone(), &GroupCounts::new(), 100_000).is_ok());
         assert!(limit_report(report, &GroupCounts::new(), 50_000).is_err());

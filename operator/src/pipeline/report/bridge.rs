@@ -213,19 +213,26 @@ fn overall(facts: &BridgeFacts, holds: &[(&AgencyName, Hold)]) -> Progress {
     }
 }
 
+impl From<Cause> for Reason {
+    /// Returns the reason under which the operator records an agent's problem in the conditions of its Bridge.
+    fn from(cause: Cause) -> Self {
+        match cause {
+            Cause::Deficit => Self::Deficit,
+            Cause::Unreconciled => Self::Unreconciled,
+            Cause::WrongContracts => Self::WrongContracts,
+            Cause::BadConfig | Cause::WrongChain => Self::WrongEndpoints,
+            Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Self::EndpointsFail,
+            Cause::CatchingUp => Self::Progressing,
+            Cause::NotASigner => Self::NotASigner,
+            Cause::NoGas => Self::NoGas,
+            Cause::TransactionsStuck | Cause::Undeliverable => Self::TransfersStuck,
+            Cause::FalseSignature => Self::FalseSignature,
+        }
+    }
+}
+
 fn hold_of(problem: &Problem) -> Hold {
-    let reason = match problem.cause {
-        Cause::Deficit => Reason::Deficit,
-        Cause::Unreconciled => Reason::Unreconciled,
-        Cause::WrongContracts => Reason::WrongContracts,
-        Cause::BadConfig | Cause::WrongChain => Reason::WrongEndpoints,
-        Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Reason::EndpointsFail,
-        Cause::CatchingUp => Reason::Progressing,
-        Cause::NotASigner => Reason::NotASigner,
-        Cause::NoGas => Reason::NoGas,
-        Cause::TransactionsStuck | Cause::Undeliverable => Reason::TransfersStuck,
-        Cause::FalseSignature => Reason::FalseSignature,
-    };
+    let reason = Reason::from(problem.cause);
     let text = format!("{}; {}", problem.message, problem.remedy);
     if problem.cause <= Cause::WrongChain {
         Hold::stalled(reason, text)
