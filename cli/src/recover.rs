@@ -19,7 +19,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::backend::{Access, Backend, RunningNode};
-use crate::status::{GroupState, MemberState, NamespaceIndex, NamespaceStatus};
+use crate::status::{GroupState, MemberState, NamespaceIndex, NamespaceStatus, Unreachable};
 use crate::terminal::output::{self, Format};
 
 /// The maximum size of a quorum-recovery document's file, in bytes. The text form is at most four times as long as the
@@ -65,10 +65,14 @@ pub struct RecoverArgs {
 }
 
 impl RecoverArgs {
-    /// Returns whether the safety checks apply: the command creates or signs a document, and is not forced.
+    /// Returns whether the command creates or signs a document, instead of only reading one.
+    const fn creates_or_signs(&self) -> bool {
+        !self.recorded && (self.documents.is_empty() || !self.agencies.is_empty())
+    }
+
+    /// Returns whether a failed safety check stops the command. Otherwise it is only a warning.
     const fn needs_safety_checks(&self) -> bool {
-        let creates_or_signs = !self.recorded && (self.documents.is_empty() || !self.agencies.is_empty());
-        creates_or_signs && !self.force
+        self.creates_or_signs() && !self.force
     }
 }
 
@@ -156,8 +160,13 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
         merge(&options.documents, context.genesis.genesis.cryptography)?
     };
     context.check(&document)?;
-    if options.needs_safety_checks() {
-        check_preconditions(backend, &document, context.survivor.1.governance.fault_model()).await?;
+    if options.creates_or_signs() {
+        let status = NamespaceStatus::of(&backend.observe().await?);
+        let objections = objections(&status, &document, context.survivor.1.governance.fault_model());
+        ensure!(options.force || objections.is_empty(), "{}", objections.join("\n"));
+        for objection in objections {
+            output::line_to_stderr(&format!("warning: overridden by --force: {objection}"));
+        }
     }
     for agency in &options.agencies {
         context.sign(backend, agency, &mut document).await?;
@@ -207,41 +216,51 @@ fn own_incarnations(status: &NamespaceStatus, document: &Recovery, is_forced: bo
     Ok(incarnations)
 }
 
-/// Checks that it is necessary and safe to restart a group from the block and with the sealers that `document` names.
-/// Fails if the group has a live quorum and is not stalled, if former sealers could have forged the surviving ledger,
-/// if backups hold later blocks, or if too few of the new sealers can vote.
-async fn check_preconditions(
-    backend: &dyn Backend,
-    document: &Recovery,
-    fault_model: FaultModel,
-) -> anyhow::Result<()> {
+/// Lists the reasons why it is unnecessary or unsafe to restart a group from the block and with the sealers that
+/// `document` names. The list is empty if there are none.
+fn objections(status: &NamespaceStatus, document: &Recovery, fault_model: FaultModel) -> Vec<String> {
     let id = document.group;
-    let status = NamespaceStatus::of(&backend.observe().await?);
+    let mut objections = Vec::new();
     let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stalled;
-    ensure!(
-        !status.group(id).is_some_and(has_quorum),
-        "group {id} needs no recovery: a quorum of its sealers is live. Change its sealers by vote (docs/operations/changes.md); \
-         if it is stalled all the same, add --force"
-    );
+    if status.group(id).is_some_and(has_quorum) {
+        objections.push(format!(
+            "group {id} needs no recovery: a quorum of its sealers is live. Change its sealers by vote (docs/operations/changes.md); \
+             if it is stalled all the same, add --force"
+        ));
+    }
     for (node, member) in status.hosts(id) {
-        ensure!(
-            !(member.history.as_ref().is_some_and(|it| it.unconfirmed) && member.height == Some(document.height)),
-            "the sealers have changed between block {} of Node {} and its checkpoint, so former sealers could have forged that ledger. Confirm \
-             the hash {} with the other agencies, and then add --force",
-            document.height,
-            node.name,
-            document.block
-        );
+        if node
+            .unreachable
+            .as_ref()
+            .is_some_and(|why| !matches!(why, Unreachable::Stopped(_)))
+        {
+            objections.push(format!(
+                "Node {} does not report its status, so its backups and its checkpoint cannot be checked; try again, or add --force",
+                node.name
+            ));
+        }
+        if member.history.as_ref().is_some_and(|it| it.unconfirmed) && member.height == Some(document.height) {
+            objections.push(format!(
+                "the sealers have changed between block {} of Node {} and its checkpoint, so former sealers could have forged that ledger. Confirm \
+                 the hash {} with the other agencies, and then add --force",
+                document.height, node.name, document.block
+            ));
+        }
         let saved = member.backup.as_ref().and_then(|backup| backup.missing_height);
         if let Some(saved) = saved.filter(|saved| *saved > document.height) {
-            bail!(
+            objections.push(format!(
                 "the backups of Node {} reach block {saved}, and this recovery would give up all after block {}. Give the node an empty \
                  disk again, so that it restores them (docs/operations/ledger-backups.md); to give them up, add --force",
-                node.name,
-                document.height
-            );
+                node.name, document.height
+            ));
         }
     }
+    objections.extend(lack_of_voters(status, document, fault_model));
+    objections
+}
+
+/// Explains why the sealers that `document` names could not form a quorum, or returns `None` if they could.
+fn lack_of_voters(status: &NamespaceStatus, document: &Recovery, fault_model: FaultModel) -> Option<String> {
     let named = &document.sealers;
     let quorum = fault_model.quorum(named.len());
     let will_vote = |it: &MemberState| {
@@ -250,12 +269,16 @@ async fn check_preconditions(
                 .incarnation
                 .is_some_and(|incarnation| document.incarnations.contains(&incarnation))
     };
-    let non_voters = status
+    let non_voters: Vec<&str> = status
         .own_nodes()
-        .filter(|node| node.node_id.is_some_and(|it| named.contains(&it)) && !node.member(id).is_some_and(will_vote));
-    let non_voters: Vec<&str> = non_voters.map(|node| node.name.as_str()).collect();
-    ensure!(
-        named.len().saturating_sub(non_voters.len()) >= quorum,
+        .filter(|node| node.node_id.is_some_and(|it| named.contains(&it)))
+        .filter(|node| !node.member(document.group).is_some_and(will_vote))
+        .map(|node| node.name.as_str())
+        .collect();
+    if named.len().saturating_sub(non_voters.len()) >= quorum {
+        return None;
+    }
+    Some(format!(
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} doctor says why). A node that has lost its votes \
          abstains after a recovery too, unless the document has its incarnation: create it with --restored, and --incarnation for the nodes of others. \
          If it will vote by then, add --force",
@@ -263,8 +286,7 @@ async fn check_preconditions(
         named.len(),
         non_voters.join(", "),
         status.platform.program()
-    );
-    Ok(())
+    ))
 }
 
 impl RecoveryContext {
@@ -583,6 +605,28 @@ mod tests {
         // The silent nodes are not members of this group.
         let other = GroupName::new("group-2").unwrap();
         assert_eq!(newest_survivor(&backend, &other, false).await.unwrap(), None);
+    }
+
+    #[test]
+    fn member_that_runs_without_reporting_its_status_is_an_objection() {
+        use crate::testing::status::{node, status_of};
+
+        let document = parse_recovery("document", &report().document).unwrap();
+        let mut status = status_of(vec![node("a", None, &[])]);
+        for (why, expected) in [
+            (Unreachable::Stopped(String::new()), 0),
+            (Unreachable::NoAnswer(String::new()), 1),
+        ] {
+            status.nodes[0].unreachable = Some(why);
+            let found = objections(&status, &document, FaultModel::Byzantine);
+            assert_eq!(
+                found
+                    .iter()
+                    .filter(|it| it.contains("does not report its status"))
+                    .count(),
+                expected
+            );
+        }
     }
 
     #[test]

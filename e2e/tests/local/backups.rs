@@ -237,6 +237,13 @@ async fn new_machine_gives_up_no_backup_by_itself() {
     scene.refuses("backup", "which this ledger lacks").await;
     let line = "recover group-1 --as agency-a --sealers node-0 --restored";
     scene.refuses(line, "an empty disk again").await;
+    // A backup that fails for another reason does not make the node forget the later blocks.
+    std::fs::rename(&ledger, &unmounted).unwrap();
+    std::fs::write(&ledger, "not a folder").unwrap();
+    scene.althing("backup").await.unwrap_err();
+    scene.refuses(line, "an empty disk again").await;
+    std::fs::remove_file(&ledger).unwrap();
+    std::fs::rename(&unmounted, &ledger).unwrap();
     scene.manifests.recovery = Some(scene.althing(&format!("{line} --force")).await.unwrap());
     scene.up().await;
     scene.althing("backup").await.unwrap();

@@ -186,7 +186,9 @@ impl Worker {
             .as_ref()
             .err()
             .and_then(anyhow::Error::downcast_ref::<MissingBlock>);
-        status.missing_height = missing.map(MissingBlock::height);
+        // `recover` relies on this height, so an outage of the target must not erase it.
+        let known = status.missing_height.filter(|_| outcome.is_err());
+        status.missing_height = missing.map(MissingBlock::height).or(known);
         let outcome = outcome.map_err(|error| one_line(&error));
         if let (Err(why), None) = (&outcome, &status.error) {
             error!(
