@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use crate::logs::printable_lines;
 use crate::terminal::output;
 
 /// The exit code for an invalid command line, which is the same one that clap uses.
@@ -39,7 +40,8 @@ pub fn run_to_exit_code(command: impl Future<Output = anyhow::Result<ExitStatus>
 }
 
 fn report(error: &anyhow::Error) -> ExitCode {
-    output::line_to_stderr(&format!("althing: {}", describe_error(error)));
+    // An error can quote a node or another agency's file, which must not control the terminal.
+    output::line_to_stderr(&format!("althing: {}", printable_lines(&describe_error(error))));
     ExitCode::FAILURE
 }
 

@@ -64,7 +64,7 @@ pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     write(out, &files)?;
     let warnings: Vec<_> = found.warnings.iter().chain(&chain.warnings).collect();
     for warning in &warnings {
-        output::line_to_stderr(&format!("warning: {}", render::printable(warning)));
+        output::line_to_stderr(&format!("warning: {}", render::escaped(warning)));
     }
     let agencies = chain.agencies.len();
     let nodes = chain.nodes.len();

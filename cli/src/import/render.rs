@@ -222,12 +222,12 @@ fn titled(heading: &str, lines: impl Iterator<Item = String>) -> String {
 }
 
 fn comment(text: &str) -> String {
-    format!("# {}\n", printable(text))
+    format!("# {}\n", escaped(text))
 }
 
 /// Escapes the non-printable characters of text that comes from other agencies' files. An unescaped line break, such as
 /// U+2028, could end a YAML comment and inject a manifest.
-pub(super) fn printable(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let escaped = |c: char| {
         if c.is_ascii_graphic() {
             c.to_string()

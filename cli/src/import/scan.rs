@@ -14,7 +14,7 @@ use althing_types::{Genesis, NodeId};
 use anyhow::{Context, anyhow, bail, ensure};
 use x509_parser::parse_x509_certificate;
 
-use super::render::printable;
+use super::render::escaped;
 use super::settings::{self, Converted};
 
 /// The maximum folder depth of the search for nodes. It allows for nested folders by agency, tool, package, host and
@@ -64,7 +64,7 @@ pub(super) fn scan(folder: &Path) -> anyhow::Result<Found> {
         found
             .warnings
             .first()
-            .map_or_else(String::new, |warning| format!(". {}", printable(warning)))
+            .map_or_else(String::new, |warning| format!(". {}", escaped(warning)))
     );
     Ok(found)
 }

@@ -186,8 +186,9 @@ async fn receipt(cx: &Context, backend: &Backend, open: &Open<'_>, hash: B256) -
             .read(&cx.status, open.group.id, &request)
             .await
             .unwrap_or_default();
-        if let Some(height) = history::quantity(&answer["result"]["blockNumber"]) {
-            let records = history::records(&answer["result"]["logs"]);
+        let receipt: serde_json::Value = jsonrpc::result(&answer).unwrap_or_default();
+        if let Some(height) = history::quantity(&receipt["blockNumber"]) {
+            let records = history::records(&receipt["logs"]);
             return Receipt { height, records };
         }
         tokio::time::sleep(POLL_INTERVAL).await;

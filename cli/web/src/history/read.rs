@@ -58,27 +58,27 @@ where
         };
         let from = to.saturating_sub(span - 1).max(oldest);
         let answer = ask(search(from, to, json!([]))).await?;
-        if answer["error"]["code"] == LIMIT_EXCEEDED && from < to {
-            span = ((to - from) / GROWTH).max(1);
-            may_grow = false;
-            continue;
-        }
-        if answer["error"]["code"] == PRUNED
-            && let Ok(first) = serde_json::from_value::<alloy_primitives::U64>(answer["error"]["data"].clone())
-            && first.to::<u64>() <= to
-        {
-            // Stop at the node's oldest block. The next page then shows the node's error, which names the members that
-            // have older blocks.
-            oldest = first.to();
-            continue;
-        }
-        if !answer["result"].is_array() {
-            bail!(
-                "search blocks {from} to {to} for events: {}",
-                answer["error"]["message"]
-            );
-        }
-        let older = records(&answer["result"]).into_iter().rev();
+        let events = match jsonrpc::result::<Vec<Value>>(&answer) {
+            Ok(events) => Value::Array(events),
+            Err(jsonrpc::Error::Refused(error)) if error.code == i64::from(LIMIT_EXCEEDED) && from < to => {
+                span = ((to - from) / GROWTH).max(1);
+                may_grow = false;
+                continue;
+            }
+            Err(error) => {
+                if let jsonrpc::Error::Refused(error) = &error
+                    && error.code == i64::from(PRUNED)
+                    && let Some(first) = quantity(&error.data).filter(|first| *first <= to)
+                {
+                    // Stop at the node's oldest block. The next page then shows the node's error, which names the members
+                    // that have older blocks.
+                    oldest = first;
+                    continue;
+                }
+                bail!("search blocks {from} to {to} for events: {error}");
+            }
+        };
+        let older = records(&events).into_iter().rev();
         found.records.extend(older.filter(|it| it.position < before));
         unread = from.checked_sub(1);
         if from == oldest {
@@ -114,7 +114,7 @@ where
     if !lapsed.is_empty() {
         let answer = ask(search(0, height, json!([hashes(logs::Passed::SIGNATURE), lapsed]))).await;
         votes.extend(
-            records(&answer.unwrap_or_default()["result"])
+            records(&jsonrpc::result(&answer.unwrap_or_default()).unwrap_or_default())
                 .iter()
                 .take(ROWS_MAX)
                 .filter_map(vote),
@@ -125,7 +125,12 @@ where
     }
     let batch = jsonrpc::batch(votes.values().map(|hash| ("eth_getTransactionByHash", [hash])));
     let answers = ask(batch).await.unwrap_or_default();
-    let request = |(id, change)| Some((change, request_of(&jsonrpc::find(&answers, id).ok()?["result"])?));
+    let request = |(id, change)| {
+        Some((
+            change,
+            request_of(&jsonrpc::find(&answers, id).and_then(jsonrpc::result).ok()?)?,
+        ))
+    };
     votes.into_keys().enumerate().filter_map(request).collect()
 }
 

@@ -143,8 +143,8 @@ pub async fn fetch_report(
     let payload = jsonrpc::request("althing_status", json!([]));
     let response: StatusResponse = post(tls, address, "/", &payload).await?;
     match (response.result, response.error) {
-        (Some(report), _) => limits::limit_report(report, groups, address.response_bytes_max),
-        (None, Some(error)) => Err(RequestError::Answer(error.to_string())),
+        (Some(report), None) => limits::limit_report(report, groups, address.response_bytes_max),
+        (_, Some(error)) => Err(RequestError::Answer(error.to_string())),
         (None, None) => Err(RequestError::Answer("neither result nor error".to_owned())),
     }
 }
