@@ -69,7 +69,7 @@ fn every_field_reaches_a_node_with_a_database() {
         target: "s3://ledgers/trade".to_owned(),
         endpoint: "https://s3:8333".to_owned(),
         region: "north".to_owned(),
-        secret_folder: plan.desired.secrets[&node(NODE)][0].folder.to_owned(),
+        secret_folder: plan.desired.secrets[&node(NODE)].last().unwrap().folder.to_owned(),
         interval_seconds: 900,
         full_interval_seconds: 172_800,
         keep: 5,

@@ -68,7 +68,7 @@ where
             Err(error) => {
                 if let jsonrpc::Error::Refused(error) = &error
                     && error.code == i64::from(PRUNED)
-                    && let Some(first) = quantity(&error.data).filter(|first| *first <= to)
+                    && let Some(first) = super::quantity(&error.data).filter(|first| *first <= to)
                 {
                     // Stop at the node's oldest block. The next page then shows the node's error, which names the members
                     // that have older blocks.

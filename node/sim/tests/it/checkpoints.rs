@@ -116,11 +116,11 @@ fn snapshot_of_a_former_founder_is_refused_above_the_checkpoint() {
     group.stop(successor);
     group.begin_false_chain(founder);
     commit(&mut group, founder, 35);
-    assert!(group.heights()[founder] > checkpoint.height + 20);
+    assert!(group.replica(founder).ledger().head().height > checkpoint.height + 20);
     group.edit_checkpoint(joiner, |file| file.refresh_from_other_node(&checkpoint));
     group.start(joiner);
     group.run(120_000);
-    assert_eq!(group.heights()[joiner], 0);
+    assert_eq!(group.replica(joiner).ledger().head().height, 0);
     assert!(group.replica(joiner).halted().is_none());
 
     group.start(successor);
