@@ -401,7 +401,15 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     says(&scene.node(0), "has no ledger and cannot read its backups").await;
     std::fs::rename(part.with_extension("away"), &part).unwrap();
     says(&scene.node(0), &format!("\"height\":{height},")).await;
-    assert!(scene.has(0, kept).await && !scene.has(0, lost).await);
+    assert!(scene.has(0, kept).await);
+    // If the node had refreshed its checkpoint after the recovery, it knows that it lacks blocks and denies nothing.
+    match scene.rpc(0).receipt(lost).await {
+        Ok(receipt) => assert!(receipt.is_none()),
+        Err(error) => assert!(
+            error.to_string().contains(&format!("blocks after {height} ")),
+            "{error}"
+        ),
+    }
 }
 
 #[tokio::test]
