@@ -22,6 +22,16 @@ pub(super) enum MoveState {
 }
 
 impl MoveState {
+    /// Returns whether a database in this state holds a current ledger, or an unfinished first upload of one.
+    /// `has_head` says whether it has a latest block.
+    pub(super) const fn is_occupied(self, has_head: bool) -> bool {
+        match self {
+            Self::Whole => has_head,
+            Self::MovingIn => true,
+            Self::Replacing | Self::MovedOut => false,
+        }
+    }
+
     pub(super) fn read(store: &dyn Storage) -> Result<Self, StorageError> {
         let number: u8 = record(store, KEY)?.unwrap_or_default();
         let known = [Self::Whole, Self::MovingIn, Self::Replacing, Self::MovedOut]
@@ -48,9 +58,5 @@ pub fn is_whole(store: &dyn Storage) -> Result<bool, StorageError> {
 /// disk.
 pub fn is_occupied(store: Arc<dyn Store>) -> Result<bool, StorageError> {
     let reader = StoreReader::new(store);
-    Ok(match MoveState::read(&reader)? {
-        MoveState::Whole => head(&reader)?.is_some(),
-        MoveState::MovingIn => true,
-        MoveState::Replacing | MoveState::MovedOut => false,
-    })
+    Ok(MoveState::read(&reader)?.is_occupied(head(&reader)?.is_some()))
 }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_crypto::Suite;
-use althing_types::config::StoreConfig;
+use althing_types::config::{GroupConfig, StorageEngine};
 use althing_types::genesis::genesis_hash;
 use althing_types::store::StoreState;
 use althing_types::{Genesis, NodeId};
@@ -47,9 +47,7 @@ pub struct Opening<'a> {
     /// Provides the file system and the cipher for `votes_file`.
     pub engines: &'a Engines,
     pub connect: &'a dyn Fn() -> Result<Arc<dyn Store>, StoreError>,
-    pub config: &'a StoreConfig,
-    /// Whether the ledger is to move out of the external database, because `[storage] type` is RocksDB.
-    pub is_leaving: bool,
+    pub config: &'a GroupConfig,
     pub genesis: &'a Genesis,
     pub node: NodeId,
     pub suite: Arc<dyn Suite>,
@@ -60,6 +58,11 @@ pub struct Opening<'a> {
 }
 
 impl Opening<'_> {
+    /// Returns whether the ledger is to move out of the external database, because `[storage] type` is RocksDB.
+    pub fn is_leaving(&self) -> bool {
+        self.config.storage == StorageEngine::RocksDb
+    }
+
     /// Takes exclusive write access to the external database, and uploads any data that only the disk has, which may
     /// take a long time. Returns `None` if the group is to run without the database.
     ///
@@ -94,14 +97,18 @@ impl Opening<'_> {
             return Err(fenced());
         }
         // Do not contact the database, so that a node can also back out of one that it could never reach.
-        if self.is_leaving && !binding.is_bound && head(&*self.local)?.is_some() {
+        if self.is_leaving() && !binding.is_bound && head(&*self.local)?.is_some() {
             return Ok(None);
         }
         let link = self.connect(disk)?;
         let seen = link.store.owner(Lane::Votes)?;
         let lineage = lineage(&binding, seen.as_ref());
         let facts = self.facts(&link, lineage)?;
-        if facts.mode().inspect_err(|error| remember_fence(&link, error))? == OpenMode::Apart {
+        if facts
+            .mode(self.config)
+            .inspect_err(|error| remember_fence(&link, error))?
+            == OpenMode::Apart
+        {
             return Ok(None);
         }
         // Record a restore now: the claim overwrites the owner record, which may be the only evidence of it.
@@ -111,7 +118,7 @@ impl Opening<'_> {
         let (votes, mut blocks) = link.claim(seen.as_ref(), self.unix_ms)?;
         // The former owner may have written until now, and even have moved out.
         let facts = self.facts(&link, lineage)?;
-        let mode = facts.mode()?;
+        let mode = facts.mode(self.config)?;
         if mode == OpenMode::Apart {
             return Ok(None);
         }
@@ -131,7 +138,7 @@ impl Opening<'_> {
             binding.epoch = epoch;
             binding.claim = std::mem::take(&mut binding.next_claim);
             binding.sequence = 0;
-            binding.restored = self.config.restored;
+            binding.restored = self.config.store.restored;
         })?;
         self.remove_votes_file()?;
         info!(store = link.store.address(), epoch, "the database is claimed");
@@ -179,7 +186,7 @@ impl Opening<'_> {
 
     pub(super) fn horizon(&self) -> Horizon {
         Horizon {
-            blocks: self.config.local_blocks,
+            blocks: self.config.store.local_blocks,
             snapshots: self.genesis.snapshots(),
         }
     }
@@ -259,8 +266,8 @@ impl Opening<'_> {
             stored: stored.filter(|height| !is_unproved(height)),
             move_state,
             has_votes: link.reader.seek(Column::Votes, &[], &[])?.is_some(),
-            is_leaving: self.is_leaving,
-            restored: self.config.restored,
+            is_leaving: self.is_leaving(),
+            restored: self.config.store.restored,
             binding,
             lineage,
         })
@@ -277,7 +284,7 @@ impl Opening<'_> {
         mode: OpenMode,
     ) -> Result<StoredVotes, StorageError> {
         let found = FoundVotes::read(&link.reader)?;
-        let restored = self.config.restored;
+        let restored = self.config.store.restored;
         // The file stays authoritative until the disk is bound, so after an earlier crash it is imported again.
         let has_file =
             !facts.binding.is_bound && (mode == OpenMode::Upload || (mode == OpenMode::New && !found.has_records()));

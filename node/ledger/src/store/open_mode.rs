@@ -1,5 +1,7 @@
-//! Decides how to open a group, from the contents of its local disk and its external database. This module performs no
-//! I/O.
+//! Decides how to bring a group's local disk and its external database into agreement, once
+//! [`GroupConfig::ledger_source`] has chosen where the ledger comes from. This module performs no I/O.
+
+use althing_types::config::{Available, GroupConfig, LedgerSource};
 
 use super::disk::Binding;
 use super::link::{Lineage, fenced};
@@ -49,64 +51,105 @@ impl Facts {
                 || (self.local > self.stored && !self.binding.needs_upload))
     }
 
-    pub(super) fn mode(&self) -> Result<OpenMode, StorageError> {
-        let binding = &self.binding;
-        if binding.is_bound && (binding.is_fenced || self.lineage == Lineage::Other) {
+    /// Returns the action that gives both the disk and the database the ledger of the chosen source. Fails if that
+    /// could lose blocks or votes, or if another process owns the database.
+    pub(super) fn mode(&self, config: &GroupConfig) -> Result<OpenMode, StorageError> {
+        if self.binding.is_bound && (self.binding.is_fenced || self.lineage == Lineage::Other) {
             return Err(fenced());
         }
-        let refuse = |why: &str| Err(StorageError::Refused(why.to_owned()));
-        let is_own = self.lineage == Lineage::Own;
-        let move_state = match self.move_state {
-            // A move out was interrupted between marking the database and unbinding the disk, so no vote has been cast
-            // since.
-            MoveState::MovedOut if binding.is_bound && is_own && !binding.needs_upload => MoveState::Whole,
-            move_state => move_state,
+        let available = Available {
+            on_disk: self.local.is_some(),
+            in_database: self.effective_move_state().is_occupied(self.stored.is_some()),
+            // A backup is restored to the disk before the database is claimed.
+            in_backups: false,
         };
-        let is_whole = move_state == MoveState::Whole && self.stored.is_some();
-        // A store without a ledger may still have the only vote log, which must move out too.
-        let has_nothing = move_state == MoveState::MovedOut || (move_state != MoveState::MovingIn && !self.has_votes);
-        match self.local {
-            None if is_whole => Ok(OpenMode::TakeOver),
-            None if self.is_leaving && !binding.is_bound && has_nothing => Ok(OpenMode::Apart),
-            None if matches!(move_state, MoveState::Whole | MoveState::Replacing) => Ok(OpenMode::New),
-            None if move_state == MoveState::MovedOut => refuse(
-                "the ledger has moved out of this database, which is out of date; start the node on the disk that it moved to. If that \
-                 is lost, connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
-            ),
-            None => refuse(
+        match config.ledger_source(available) {
+            Ok(LedgerSource::Disk) if self.binding.is_bound => self.mode_for_copy(),
+            Ok(LedgerSource::Disk) => self.mode_for_standalone_disk(),
+            Ok(LedgerSource::Database) if self.is_database_complete() => Ok(OpenMode::TakeOver),
+            Ok(LedgerSource::Database) => refuse(
                 "the ledger has not finished moving into this database; start the node on the disk that it moves from. If that is lost, \
                  connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
             ),
-            Some(_) if !binding.is_bound => {
-                let may_replace = match move_state {
-                    MoveState::Whole => !is_whole,
-                    MoveState::MovingIn => is_own,
-                    MoveState::Replacing => true,
-                    MoveState::MovedOut => self.local >= self.stored,
-                };
-                if may_replace {
-                    return Ok(OpenMode::Upload);
-                }
-                refuse(
-                    "this folder and the database each hold a ledger of this node, and one is out of date; to continue with the database's, \
-                     move the group's data folder away; to continue with the folder's, connect an empty database",
-                )
-            }
-            Some(_) if binding.needs_upload => Ok(OpenMode::Upload),
-            Some(_) if is_whole => Ok(OpenMode::Resume),
+            Ok(LedgerSource::Backup | LedgerSource::Snapshot | LedgerSource::Genesis) => self.mode_without_ledger(),
+            Err(conflict) => refuse(&conflict.to_string()),
+        }
+    }
+
+    /// Returns the database's move state, ignoring a move out that was interrupted between marking the database and
+    /// unbinding the disk. No vote can have been cast since then.
+    fn effective_move_state(&self) -> MoveState {
+        let is_still_bound = self.binding.is_bound && self.lineage == Lineage::Own && !self.binding.needs_upload;
+        match self.move_state {
+            MoveState::MovedOut if is_still_bound => MoveState::Whole,
+            move_state => move_state,
+        }
+    }
+
+    fn is_database_complete(&self) -> bool {
+        self.effective_move_state() == MoveState::Whole && self.stored.is_some()
+    }
+
+    /// Chooses the action if neither the disk nor the database has a current ledger.
+    fn mode_without_ledger(&self) -> Result<OpenMode, StorageError> {
+        let has_moved_out = self.effective_move_state() == MoveState::MovedOut;
+        // A database without a ledger may still have the only vote log, which must move out too.
+        if self.is_leaving && !self.binding.is_bound && (has_moved_out || !self.has_votes) {
+            Ok(OpenMode::Apart)
+        } else if has_moved_out {
+            refuse(
+                "the ledger has moved out of this database, which is out of date; start the node on the disk that it moved to. If that \
+                 is lost, connect an empty database: the node fetches the ledger from its peers and abstains until it is safe",
+            )
+        } else {
+            Ok(OpenMode::New)
+        }
+    }
+
+    /// Chooses the action for a disk whose ledger is not a copy of any database.
+    fn mode_for_standalone_disk(&self) -> Result<OpenMode, StorageError> {
+        let may_replace = match self.move_state {
+            MoveState::Whole => self.stored.is_none(),
+            MoveState::MovingIn => self.lineage == Lineage::Own,
+            MoveState::Replacing => true,
+            MoveState::MovedOut => self.local >= self.stored,
+        };
+        if may_replace {
+            Ok(OpenMode::Upload)
+        } else {
+            refuse(
+                "this folder and the database each hold a ledger of this node, and one is out of date; to continue with the database's, \
+                 move the group's data folder away; to continue with the folder's, connect an empty database",
+            )
+        }
+    }
+
+    /// Chooses the action for a disk that is the local copy of a database.
+    fn mode_for_copy(&self) -> Result<OpenMode, StorageError> {
+        if self.binding.needs_upload {
+            Ok(OpenMode::Upload)
+        } else if self.is_database_complete() {
+            Ok(OpenMode::Resume)
+        } else if self.binding.floor > 0 {
             // This disk has dropped old blocks, which an upload would lose.
-            Some(_) if binding.floor > 0 => refuse(
+            refuse(
                 "the database does not hold this node's ledger, and this folder is a copy without the old blocks; connect the former \
                  database again, or restore it and raise [storage] restored. To change the database, move to type=rocksdb first. If it is \
                  lost for good, connect an empty database and move this folder away: the node fetches the ledger from its peers and \
                  abstains until it is safe",
-            ),
-            Some(_) if self.restored > binding.restored => Ok(OpenMode::Upload),
-            Some(_) => refuse(
+            )
+        } else if self.restored > self.binding.restored {
+            Ok(OpenMode::Upload)
+        } else {
+            refuse(
                 "the database does not hold this node's ledger, and this folder is a copy without the vote log; connect the former database \
                  again. To change the database, move to type=rocksdb first. If it is lost for good, raise [storage] restored: the node \
                  fills this database from the folder and abstains until it is safe",
-            ),
+            )
         }
     }
+}
+
+fn refuse(why: &str) -> Result<OpenMode, StorageError> {
+    Err(StorageError::Refused(why.to_owned()))
 }

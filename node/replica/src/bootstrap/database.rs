@@ -11,7 +11,6 @@ use althing_ledger::store::{Claimed, OpenedCopy, Opening};
 use althing_ledger::{Ledger, OpenError};
 use althing_replication::trust::Unproven;
 use althing_types::HaltCause;
-use althing_types::config::StorageEngine;
 use althing_types::store::StoreState;
 use tracing::info;
 
@@ -35,15 +34,13 @@ impl Database<'_> {
     /// because a new ledger may be waiting to replace the old one.
     pub(super) fn open(&self, local: Arc<dyn Storage>) -> Result<Option<OpenedCopy>, HaltReason> {
         let Self { spec, env, store } = *self;
-        let is_leaving = spec.config.storage == StorageEngine::RocksDb;
         let opening = Opening {
             local,
             folder: &spec.folder.join(LEDGER),
             votes_file: &spec.folder.join(VOTES_FILE),
             engines: &env.engines,
             connect: &|| store.connector.connect(),
-            config: &spec.config.store,
-            is_leaving,
+            config: &spec.config,
             genesis: &spec.genesis,
             node: spec.own,
             suite: Arc::clone(&env.suite),
@@ -54,7 +51,7 @@ impl Database<'_> {
         let Some(claimed) = opening.claim()? else {
             return Ok(None);
         };
-        let opened = if is_leaving {
+        let opened = if opening.is_leaving() {
             self.leave(claimed).map(|()| None)
         } else {
             self.fill_disk(claimed).map(Some)

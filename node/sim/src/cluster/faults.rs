@@ -295,6 +295,7 @@ impl Cluster {
         node.record.is_recovering = true;
         node.database = std::sync::Arc::default();
         node.old_copy = None;
+        node.backup = None;
         node.disk.delete(match files {
             LostFiles::VoteLog => VOTES_FILE,
             LostFiles::Ledger => LEDGER,

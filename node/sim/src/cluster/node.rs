@@ -37,6 +37,8 @@ pub(crate) struct Node {
     pub(crate) successor: Option<(Disk, Process)>,
     /// The copy to which a fault will return it.
     pub(crate) old_copy: Option<OldCopy>,
+    /// The backup that its settings name, if any: the node that wrote it, and a copy of that node's disk.
+    pub(crate) backup: Option<(usize, Disk)>,
     /// The behaviour of a Byzantine node.
     pub(crate) liar: Option<Box<dyn Liar>>,
     /// Its way of sending false data. It may be honest otherwise.
@@ -114,6 +116,7 @@ impl Node {
             database: Arc::default(),
             successor: None,
             old_copy: None,
+            backup: None,
             liar: None,
             falsifier: None,
             record: NodeRecord::default(),

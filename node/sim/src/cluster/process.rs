@@ -11,7 +11,7 @@ use althing_replica::env::{Clock, Environment};
 use althing_replica::task::{NextPoll, TaskKind};
 use althing_replica::{GroupSpec, HaltReason, OpenGroupError, OpenReplica};
 use althing_types::HaltCause;
-use althing_types::config::NodeConfig;
+use althing_types::config::{LedgerSource, NodeConfig};
 
 use super::Cluster;
 use super::event::Event;
@@ -108,6 +108,9 @@ impl Cluster {
         let mut node_config = NodeConfig::default();
         node_config.chain.id = plan.genesis.chain_id;
         node_config.chain.cryptography = plan.genesis.cryptography;
+        if node.backup.is_some() {
+            "backups".clone_into(&mut node_config.backup.target);
+        }
         let connection = Connection {
             database: Arc::clone(&node.database),
             machine: node.disk.clone(),
@@ -133,6 +136,11 @@ impl Cluster {
 
     pub(super) fn open(&mut self, n: usize) -> Result<Process, HaltReason> {
         let (spec, env, host) = self.inputs(n);
+        let source =
+            OpenReplica::ledger_source(&spec, &env).map_err(|error| HaltReason::system_or(error.cause(), error))?;
+        if source == LedgerSource::Backup {
+            self.restore_at_start(n)?;
+        }
         let engines = env.engines.clone();
         let node = &self.nodes[n];
         let mut open = match OpenReplica::open(spec, env) {

@@ -163,7 +163,7 @@ impl Cluster {
         self.start(n);
     }
 
-    /// Replaces a node's ledger with one from any backup.
+    /// Deletes a node's ledger, and names any backup in its settings. The node decides at each start whether to restore it.
     pub(super) fn restore_any(&mut self, n: usize) -> bool {
         let Some((writer, backup)) = self
             .random
@@ -175,11 +175,32 @@ impl Cluster {
         };
         let files = [LostFiles::Ledger, LostFiles::Everything][self.random.index(2)];
         self.lose_files(n, files);
+        self.nodes[n].backup = Some((writer, backup));
+        self.start_later(n);
+        true
+    }
+
+    /// Restores the backup that a starting node has chosen as its source. If the node refuses the backup, its
+    /// administrator removes the setting.
+    pub(super) fn restore_at_start(&mut self, n: usize) -> Result<(), HaltReason> {
+        let Some((writer, backup)) = self.nodes[n].backup.clone() else {
+            return Ok(());
+        };
+        self.judge(
+            format_args!("node {n}"),
+            require(
+                self.nodes[n].record.head.is_none(),
+                "durability",
+                "it replaces its ledger with a backup",
+            ),
+        );
         match self.restore(n, writer, backup) {
             Ok(height) => self.say(format_args!(
                 "node {n} has restored block {height} from a backup of node {writer}"
             )),
+            Err(JoinError::Local(reason)) if self.nodes[n].disk.state().has_no_power => return Err(reason),
             Err(why) => {
+                self.nodes[n].backup = None;
                 self.say(format_args!(
                     "node {n} does not restore a backup of node {writer}: {why}"
                 ));
@@ -194,10 +215,7 @@ impl Cluster {
                 );
             }
         }
-        if !self.handle_power_failure(n) {
-            self.start_later(n);
-        }
-        true
+        Ok(())
     }
 
     /// Joins from a copy of the disk of node `writer`, which plays the part of a backup. Returns the restored height.

@@ -48,7 +48,7 @@ impl GroupConfig {
         }
         Ok(if available.on_disk {
             LedgerSource::Disk
-        } else if available.in_database && has_connection {
+        } else if available.in_database {
             LedgerSource::Database
         } else if available.in_backups {
             LedgerSource::Backup

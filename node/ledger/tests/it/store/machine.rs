@@ -13,7 +13,7 @@ use althing_ledger::store::{
 };
 use althing_ledger::vote_log::Record;
 use althing_ledger::{Engines, Ledger, OpenError, OpenOptions, ProvenSealers, Staging, VoteLog};
-use althing_types::config::StoreConfig;
+use althing_types::config::{GroupConfig, StorageEngine, StoreConfig};
 use althing_types::genesis::StateKind;
 use althing_types::query::{LogFilter, LogQuery, TransactionQuery};
 use althing_types::store::StoreState;
@@ -132,14 +132,25 @@ impl Machine {
             refuse_copy(&*self.disk(), self.folder.path())?;
             return Ok(None);
         }
+        let config = GroupConfig {
+            storage: if self.setting == Setting::Leaving {
+                StorageEngine::RocksDb
+            } else {
+                StorageEngine::PostgreSql
+            },
+            store: StoreConfig {
+                connection: "store".to_owned(),
+                ..self.config.clone()
+            },
+            ..GroupConfig::default()
+        };
         let opening = Opening {
             local: self.disk(),
             folder: self.folder.path(),
             votes_file: &self.votes_file(),
             engines: &Engines::default(),
             connect: &|| Ok(self.store.clone()),
-            config: &self.config,
-            is_leaving: self.setting == Setting::Leaving,
+            config: &config,
             genesis: &self.genesis,
             node: self.node,
             suite: suite(),
@@ -150,7 +161,7 @@ impl Machine {
         let Some(claimed) = opening.claim()? else {
             return Ok(None);
         };
-        if opening.is_leaving {
+        if opening.is_leaving() {
             self.leave(claimed)?;
             return self.open_copy(monitor);
         }
