@@ -1,8 +1,8 @@
 //! Converts the entries of a group's read, send and deploy permissions between their form in manifests and their form
 //! on the chain.
 //!
-//! The forms differ in one respect. For send and deploy, a manifest's `agency/NAME` stands for that agency's governance
-//! account as an administrator.
+//! A manifest may write an agency's name where the chain has its governance account. For send and deploy, `agency/…`
+//! stands for that account as an administrator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,9 @@ type Accounts = BTreeMap<AgencyName, Address>;
 /// The error for a permission entry in a manifest that is invalid or names an unknown agency.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
-    #[error("the governance account of Agency {agency} is not known yet; known agencies: {known}")]
+    #[error(
+        "the governance account of Agency {agency} is not known yet; add the Agency, or write its account (0x…) for its name. Known agencies: {known}"
+    )]
     UnknownAgency { agency: String, known: String },
     #[error(transparent)]
     Invalid(#[from] PermissionError),
@@ -36,21 +38,33 @@ pub fn resolve(
     entries: &[impl AsRef<str>],
     accounts: &Accounts,
 ) -> Result<Grantees, EntryError> {
-    let grantee = |entry: &str| match entry.strip_prefix("agency/").filter(|_| permission != Permission::Read) {
-        None => Ok(Grantee::parse(permission, entry)?),
-        Some(agency) => {
-            let account = accounts.get(agency).copied().map(Grantee::Administrator);
-            account.ok_or_else(|| EntryError::UnknownAgency {
-                agency: agency.to_owned(),
-                known: list(accounts),
-            })
-        }
-    };
-    let entries = entries.iter().map(|entry| grantee(entry.as_ref()));
+    let entries = entries
+        .iter()
+        .map(|entry| resolve_entry(permission, entry.as_ref(), accounts));
     Ok(Grantees::new(entries.collect::<Result<Vec<_>, _>>()?)?)
 }
 
-fn list<T>(agencies: &BTreeMap<AgencyName, T>) -> String {
+fn resolve_entry(permission: Permission, entry: &str, accounts: &Accounts) -> Result<Grantee, EntryError> {
+    let account = |agency: &str| match accounts.get(agency) {
+        Some(account) => Ok(format!("{account:#x}")),
+        // The name of an Agency begins with a letter.
+        None if agency.starts_with("0x") => Ok(agency.to_owned()),
+        None => Err(EntryError::UnknownAgency {
+            agency: agency.to_owned(),
+            known: list(accounts),
+        }),
+    };
+    let parts: Vec<_> = entry.splitn(3, '/').collect();
+    let on_chain = match (permission, parts.as_slice()) {
+        (Permission::Read, ["agency", agency]) => format!("agency/{}", account(agency)?),
+        (Permission::Read, ["certificate", agency, name]) => format!("certificate/{}/{name}", account(agency)?),
+        (_, ["agency", agency]) => format!("administrator/{}", account(agency)?),
+        _ => entry.to_owned(),
+    };
+    Ok(Grantee::parse(permission, &on_chain)?)
+}
+
+fn list(agencies: &Accounts) -> String {
     abridge_list(agencies.keys()).join(", ")
 }
 
@@ -59,19 +73,15 @@ fn list<T>(agencies: &BTreeMap<AgencyName, T>) -> String {
 ///
 /// This is not an error, because another operator's agency may be unknown here, and an agency can issue further
 /// certificates itself.
-pub fn unknown_readers<T>(entries: &[impl AsRef<str>], agencies: &BTreeMap<AgencyName, T>) -> Option<String> {
-    let is_unknown = |grantee: &Grantee| match grantee {
-        Grantee::Agency(agency) => !agencies.contains_key(agency.as_str()),
-        Grantee::Certificate { agency, name } => {
-            let role = name.strip_prefix(agency.as_str());
-            !agencies.contains_key(agency.as_str()) || !matches!(role, Some("-sdk" | "-admin"))
-        }
+pub fn unknown_readers(entries: &[impl AsRef<str>], agencies: &Accounts) -> Option<String> {
+    let is_unknown = |entry: &&str| match resolve_entry(Permission::Read, entry, agencies) {
+        Ok(Grantee::Agency(agency)) => !agencies.values().any(|known| *known == agency),
+        Ok(Grantee::Certificate { agency, name }) => !agencies.iter().any(|(known, account)| {
+            *account == agency && matches!(name.strip_prefix(known.as_str()), Some("-sdk" | "-admin"))
+        }),
         _ => false,
     };
-    let parsed = entries
-        .iter()
-        .flat_map(|entry| Grantee::parse(Permission::Read, entry.as_ref()));
-    let unknown: BTreeSet<_> = parsed.filter(is_unknown).collect();
+    let unknown: BTreeSet<&str> = entries.iter().map(AsRef::as_ref).filter(is_unknown).collect();
     (!unknown.is_empty()).then(|| {
         format!(
             "permission read names {}, which is not known here; if that is a mistake, a vote corrects it. Known agencies: {}; the \
@@ -118,10 +128,16 @@ pub fn in_force(governance: &Governance, accounts: &Accounts) -> Vec<PermissionS
     if is_stated { all.into() } else { vec![] }
 }
 
+/// Returns a grantee as a manifest writes it, with the name of its agency if that is known.
 fn describe(grantee: &Grantee, accounts: &Accounts) -> String {
-    let mut known = accounts.iter();
-    let agency = known.find(|(_, account)| *grantee == Grantee::Administrator(**account));
-    agency.map_or_else(|| grantee.to_string(), |(name, _)| format!("agency/{name}"))
+    let named = accounts.iter().find_map(|(known, account)| match grantee {
+        Grantee::Agency(agency) | Grantee::Administrator(agency) if agency == account => {
+            Some(format!("agency/{known}"))
+        }
+        Grantee::Certificate { agency, name } if agency == account => Some(format!("certificate/{known}/{name}")),
+        _ => None,
+    });
+    named.unwrap_or_else(|| grantee.to_string())
 }
 
 #[cfg(test)]
@@ -131,14 +147,21 @@ mod tests {
     #[test]
     fn an_agency_is_an_issuer_or_an_administrator() {
         let accounts = Accounts::from([(AgencyName::new("bank").unwrap(), Address::repeat_byte(1))]);
-        let text = |permission, entry| resolve(permission, &[entry], &accounts).map(|found| found.to_string());
-        assert_eq!(text(Permission::Read, "agency/bank").unwrap(), "agency/bank");
+        let text = |permission, entry: &str| resolve(permission, &[entry], &accounts).map(|found| found.to_string());
+        for entry in ["agency/bank", "certificate/bank/audit"] {
+            let by_account = entry.replace("bank", &format!("{:#x}", Address::repeat_byte(1)));
+            assert_eq!(text(Permission::Read, entry).unwrap(), by_account);
+            // A later member needs no manifest of the agency to compute the same genesis.
+            let elsewhere = resolve(Permission::Read, &[&by_account], &Accounts::new());
+            assert_eq!(elsewhere.unwrap().to_string(), by_account);
+            assert!(resolve(Permission::Read, &[entry], &Accounts::new()).is_err());
+        }
         let administrator = Grantee::Administrator(Address::repeat_byte(1));
         assert_eq!(text(Permission::Send, "agency/bank"), Ok(administrator.to_string()));
         assert_eq!(describe(&administrator, &accounts), "agency/bank");
         let unknown = text(Permission::Deploy, "agency/shop").unwrap_err().to_string();
         assert!(
-            unknown.ends_with("shop is not known yet; known agencies: bank"),
+            unknown.contains("shop is not known yet") && unknown.ends_with("agencies: bank"),
             "{unknown}"
         );
     }

@@ -11,10 +11,10 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use althing_types::NodeId;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::permissions::Grantees;
 use althing_types::rpc_code::UNAUTHORIZED;
+use althing_types::{Address, NodeId};
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
 use parking_lot::Mutex;
@@ -54,14 +54,25 @@ pub trait ListenerTls: Send + Sync + Debug {
 pub struct Client {
     /// The role in the certificate, if any: `sdk`, `admin` or `node`.
     pub role: Option<String>,
-    /// The name of the agency that issued the client's certificate.
+    /// The name of the agency that issued the client's certificate. It is only for display, because the holder of the
+    /// root key can sign any name.
     pub agency: String,
+    /// The governance accounts to which the node's configuration assigns the key of the client's agency. There is none
+    /// for an unknown agency, and normally one otherwise.
+    pub accounts: Vec<Address>,
     /// The name of the client in its certificate.
     pub name: String,
     /// Whether the certificate was issued with the key of the agency that runs this node.
     pub own_agency: bool,
     /// The certificate's public key in the form used by `sdk_allowlist`, or `None` for other key types such as RSA.
     pub public_key: Option<NodeId>,
+}
+
+impl Client {
+    /// Returns whether `readers` lists the client's agency or its certificate.
+    fn is_among(&self, readers: &Grantees) -> bool {
+        self.accounts.iter().any(|it| readers.name_client(*it, &self.name))
+    }
 }
 
 /// The role in a client certificate that permits administrative methods.
@@ -111,8 +122,7 @@ impl Access {
     /// may: they can read the node's disk anyway, and the operator, which is one, must read the chain to cast
     /// governance votes.
     fn may_read(&self, readers: &Grantees) -> bool {
-        let is_named =
-            || matches!(self, Self::Authenticated(client) if readers.name_client(&client.agency, &client.name));
+        let is_named = || matches!(self, Self::Authenticated(client) if client.is_among(readers));
         readers.is_open() || is_named() || self.is_administrator()
     }
 
@@ -260,18 +270,20 @@ mod tests {
 
     #[test]
     fn a_reader_is_known_by_its_agency_or_by_agency_and_name() {
-        let readers = Grantees::parse(Permission::Read, "agency/a,certificate/b/audit").unwrap();
+        let [a, b, c] = [1, 2, 3].map(Address::repeat_byte);
+        let readers = Grantees::parse(Permission::Read, &format!("agency/{a},certificate/{b}/audit")).unwrap();
         for (agency, name, role, own_agency, may) in [
-            ("a", "any", "sdk", false, true),
-            ("b", "audit", "sdk", false, true),
-            ("b", "b-sdk", "sdk", true, false),
-            ("c", "audit", "sdk", false, false),
-            ("c", "a", ADMIN, false, false),
-            ("c", "c-admin", ADMIN, true, true),
+            (a, "any", "sdk", false, true),
+            (b, "audit", "sdk", false, true),
+            (b, "b-sdk", "sdk", true, false),
+            (c, "audit", "sdk", false, false),
+            (c, "a", ADMIN, false, false),
+            (c, "c-admin", ADMIN, true, true),
         ] {
             let access = Access::Authenticated(Arc::new(Client {
                 role: Some(role.to_owned()),
-                agency: agency.to_owned(),
+                agency: "a".to_owned(),
+                accounts: vec![agency],
                 name: name.to_owned(),
                 own_agency,
                 public_key: None,

@@ -133,6 +133,7 @@ impl ClientPolicy {
             public_key: identity.public_key,
             role: identity.role,
             agency: identity.agency,
+            accounts: vec![],
             name: identity.name,
         })
     }

@@ -10,8 +10,8 @@
 //!
 //! - Chain data: `block`, `transaction`, `fisco` (FISCO's transaction format), `receipt`, `certificate`, `proof`
 //!   (FISCO's Merkle trees) and `state`. `codec` has their size limits and decoding errors.
-//! - Consensus and membership: `identity`, `sealers`, `fault_model` (quorums), `steps` (Aura's schedule), `permissions`
-//!   and `recovery` (restarting a group that has lost its quorum).
+//! - Consensus and membership: `identity`, `agency`, `sealers`, `fault_model` (quorums), `steps` (Aura's schedule),
+//!   `permissions` and `recovery` (restarting a group that has lost its quorum).
 //! - History: `snapshot`, `checkpoint` and `available_range` (the old blocks that a node still has).
 //! - Configuration: `genesis` and `config`, which are built on `ini_file`. `backup`, `encryption` and `store` (external
 //!   databases) have the file names and status of those features.
@@ -22,6 +22,7 @@
 //! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is
 //! needed, the caller passes its edition's [`HashFn`].
 
+mod agency;
 pub mod available_range;
 pub mod backup;
 pub mod block;
@@ -55,6 +56,7 @@ pub mod store;
 pub mod text;
 pub mod transaction;
 
+pub use agency::{AgencyKey, AgencyKeyHash};
 pub use alloy_consensus::Header;
 pub use alloy_primitives::{Address, B256, Bloom, Bytes, Log, U256};
 pub use available_range::{AvailableRange, Oldest, Part};

@@ -50,7 +50,9 @@ impl Permission {
     /// Returns a description of the grantees that are valid for this permission, for error messages.
     const fn accepted(self) -> &'static str {
         match self {
-            Self::Read => "everybody, agency/NAME or certificate/AGENCY/NAME",
+            Self::Read => {
+                "everybody, agency/0x… or certificate/0x…/NAME, and in manifests and the console an agency's name for 0x…"
+            }
             Self::Send => "everybody, account/0x… or administrator/0x…, and in manifests and the console agency/NAME",
             Self::Deploy => {
                 "everybody, account/0x…, administrator/0x… or factory/0x…, and in manifests and the console agency/NAME"
@@ -93,12 +95,13 @@ pub enum PermissionError {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Grantee {
     Everybody,
-    /// Every client whose certificate this agency has issued. The name is that in the agency's own certificate.
-    Agency(String),
-    /// The client certificate with this name from this agency. The agency is needed because each agency names its
-    /// certificates freely.
+    /// Every client of the agency with this governance account. Each node's configuration lists the CA keys that belong
+    /// to the account (ADR 0100).
+    Agency(Address),
+    /// The client certificates with this common name from the agency with this governance account. The agency is needed
+    /// because each agency names its certificates freely.
     Certificate {
-        agency: String,
+        agency: Address,
         name: String,
     },
     Account(Address),
@@ -133,11 +136,11 @@ impl Grantee {
             return (text == "everybody").then_some(Self::Everybody);
         };
         match kind {
-            "agency" => name(rest).map(Self::Agency),
+            "agency" => address(rest).map(Self::Agency),
             "certificate" => {
                 let (agency, own) = rest.split_once('/')?;
                 Some(Self::Certificate {
-                    agency: name(agency)?,
+                    agency: address(agency)?,
                     name: name(own)?,
                 })
             }
@@ -164,7 +167,8 @@ impl Grantee {
             Self::Account(address) => (0, address),
             Self::Administrator(address) => (1, address),
             Self::Factory(address) => (2, address),
-            Self::Everybody | Self::Agency(_) | Self::Certificate { .. } => return self.to_string().into_bytes(),
+            Self::Agency(address) => (3, address),
+            Self::Everybody | Self::Certificate { .. } => return self.to_string().into_bytes(),
         };
         [&[kind], address.as_slice()].concat()
     }
@@ -174,6 +178,7 @@ impl Grantee {
             (0, address) => Address::try_from(address).ok().map(Self::Account),
             (1, address) => Address::try_from(address).ok().map(Self::Administrator),
             (2, address) => Address::try_from(address).ok().map(Self::Factory),
+            (3, address) => Address::try_from(address).ok().map(Self::Agency),
             _ => Self::of_text(str::from_utf8(bytes).ok()?),
         }
     }
@@ -183,8 +188,8 @@ impl fmt::Display for Grantee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Everybody => f.write_str("everybody"),
-            Self::Agency(agency) => write!(f, "agency/{agency}"),
-            Self::Certificate { agency, name } => write!(f, "certificate/{agency}/{name}"),
+            Self::Agency(agency) => write!(f, "agency/{agency:#x}"),
+            Self::Certificate { agency, name } => write!(f, "certificate/{agency:#x}/{name}"),
             Self::Account(address) => write!(f, "account/{address:#x}"),
             Self::Administrator(address) => write!(f, "administrator/{address:#x}"),
             Self::Factory(address) => write!(f, "factory/{address:#x}"),
@@ -249,12 +254,12 @@ impl Grantees {
         self.0.contains(&Grantee::Everybody)
     }
 
-    /// Returns whether the set lists the agency `issuer`, or its certificate named `client`. The caller must have
-    /// verified the certificate. `Everybody` does not count as a match.
-    pub fn name_client(&self, issuer: &str, client: &str) -> bool {
+    /// Returns whether the set lists the agency with the governance account `issuer`, or its certificate named `client`.
+    /// The caller must have verified the certificate. `Everybody` does not count as a match.
+    pub fn name_client(&self, issuer: Address, client: &str) -> bool {
         self.0.iter().any(|grantee| match grantee {
-            Grantee::Agency(agency) => agency == issuer,
-            Grantee::Certificate { agency, name } => agency == issuer && name == client,
+            Grantee::Agency(agency) => *agency == issuer,
+            Grantee::Certificate { agency, name } => *agency == issuer && name == client,
             _ => false,
         })
     }
@@ -319,7 +324,10 @@ mod tests {
     fn text_and_bytes_read_back() {
         let address = Address::repeat_byte(0xab);
         for (permission, text) in [
-            (Permission::Read, "agency/a,certificate/b/b-sdk".to_owned()),
+            (
+                Permission::Read,
+                format!("agency/{address:#x},certificate/{address:#x}/b-sdk"),
+            ),
             (Permission::Send, NOBODY.to_owned()),
             (
                 Permission::Deploy,
@@ -338,9 +346,10 @@ mod tests {
         for (permission, text) in [
             (Permission::Read, format!("account/{address}")),
             (Permission::Read, "certificate/sdk".to_owned()),
-            (Permission::Read, "agency/a;b".to_owned()),
+            (Permission::Read, "agency/a".to_owned()),
+            (Permission::Read, format!("certificate/{address}/a;b")),
             (Permission::Send, format!("factory/{address}")),
-            (Permission::Send, "agency/a".to_owned()),
+            (Permission::Send, format!("agency/{address}")),
             (Permission::Send, address.to_string()),
             (Permission::Send, String::new()),
         ] {
@@ -354,7 +363,10 @@ mod tests {
         let accounts = |count: u8| Grantees::new((0..count).map(|n| Grantee::Account(Address::repeat_byte(n))));
         assert!(accounts(128).is_ok());
         assert_eq!(accounts(129), Err(PermissionError::TooLong));
-        let names = (0..64).map(|n| Grantee::Agency(format!("{n:064}")));
+        let names = (0..64).map(|n| Grantee::Certificate {
+            agency: Address::ZERO,
+            name: format!("{n:064}"),
+        });
         assert_eq!(Grantees::new(names), Err(PermissionError::TooLong));
     }
 }

@@ -558,10 +558,12 @@ fn manifest_is_refused_when_its_gas_is_too_little_for_votes() {
 #[test]
 fn misspelt_readers_get_a_note_with_the_known_names() {
     let right = ["agency/agency-a", "certificate/agency-b/agency-b-sdk"];
-    let wrong = ["agency/agenzy-a", "certificate/agency-b/sdk"];
+    let stranger = format!("agency/0x{:040}", 7);
+    let wrong = [stranger.as_str(), "certificate/agency-b/sdk"];
     let all = changed(&sample(), "trade", |namespace| {
         let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;
-        genesis.permissions = serde_json::from_value(json!({"read": ([right, wrong].concat())})).unwrap();
+        genesis.permissions =
+            serde_json::from_value(json!({"read": ([right, wrong].concat()), "send": [], "deploy": []})).unwrap();
     });
     let (_, plan) = MemoryEdge::default().converge(&all, "trade", now());
     let notes: Vec<_> = plan.statuses.iter().filter_map(ObjectStatus::notes).collect();

@@ -101,8 +101,7 @@ impl Session {
         let after = Grantees::new(after).map_err(|error| Refusal::usage(error.into()))?;
         let mut notes = vec![];
         if is_grant {
-            // For `send` and `deploy`, `resolve` has already rejected unknown agencies.
-            notes.extend(unknown_readers(entries, self.names().accounts));
+            notes.extend(unknown_readers(entries, self.names().accounts).filter(|_| permission == Permission::Read));
         } else {
             let absent = given.difference(before);
             notes.extend(absent.map(|entry| format!("{entry} is no entry of {permission} (see listPermissions)")));

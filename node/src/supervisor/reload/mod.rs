@@ -195,6 +195,7 @@ fn static_config(config: &NodeConfig) -> NodeConfig {
     let mut static_config = config.clone();
     static_config.blacklist = Default::default();
     static_config.whitelist.clear();
+    static_config.agency_keys.clear();
     static_config.p2p.nodes.clear();
     static_config.security.check_cert_issuer = None;
     static_config

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::{FlowLimits, PeerAddress};
 use crate::backup::BackupConfig;
 use crate::genesis::Cryptography;
-use crate::{GroupId, NodeId};
+use crate::{AgencyKey, GroupId, NodeId};
 
 /// The configuration of a node. Paths are relative to the folder of `config.ini` unless they are absolute.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -21,6 +21,8 @@ pub struct NodeConfig {
     pub blacklist: Blacklist,
     /// `[certificate_whitelist]`: when not empty, only these nodes are admitted.
     pub whitelist: BTreeSet<NodeId>,
+    /// `[agencies]`: the CA keys of each agency, by which the node recognises the clients that a read permission names.
+    pub agency_keys: BTreeSet<AgencyKey>,
     /// The folders of the groups' configuration files and ledgers (`[group]`).
     pub groups: GroupPaths,
     /// The files with the node's key and certificates (`[network_security]`).

@@ -9,11 +9,11 @@ use super::node::{
     NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
-use crate::GroupId;
 use crate::backup::{BackupConfig, INTERVALS};
 use crate::genesis::{CHAIN_IDS, Cryptography};
 use crate::ini_file::syntax::{Syntax, boolean, choice, number, parsed};
 use crate::ini_file::{IniFile, IniWriter};
+use crate::{AgencyKey, GroupId};
 
 const NODE_ID: &str = "a nodeID of 128 hex digits";
 const LEVELS: &[(&str, LogLevel)] = &[
@@ -99,6 +99,17 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
             &mut c.whitelist,
             parsed(NODE_ID),
             "If any is given, only these peers are admitted.",
+        )
+    })?;
+    file.unless(c.agency_keys.is_empty(), &["agencies"], |s| {
+        s.list(
+            "key",
+            &mut c.agency_keys,
+            Syntax::new(
+                "a governance account, a colon and the 64 hex digits of a key hash",
+                AgencyKey::parse,
+            ),
+            "The CA keys of each agency, for the [permission read](permissions.md#how-a-node-recognises-an-agency).",
         )
     })?;
     file.section(&["group"], |s| groups(s, &mut c.groups))?;

@@ -99,7 +99,8 @@ fn genesis() -> impl Strategy<Value = Genesis> {
 fn permissions(are_stated: bool) -> Permissions {
     let mut permissions = Permissions::default();
     let factory = format!("everybody,factory/0x{:040}", 7);
-    let texts = ["agency/a,certificate/b/b-sdk", "nobody", &factory];
+    let readers = format!("agency/0x{:040},certificate/0x{:040}/b-sdk", 1, 2);
+    let texts = [readers.as_str(), "nobody", &factory];
     for (permission, text) in Permission::ALL.into_iter().zip(texts).filter(|_| are_stated) {
         permissions.set(permission, Grantees::parse(permission, text).unwrap());
     }

@@ -131,6 +131,7 @@ impl StatusContext<'_> {
         };
         let client = Client {
             agency: agency.as_str(),
+            governance_account: *self.outcomes.accounts.get(agency)?,
             account: *facts.accounts.get(agency)?,
             has_certificate: self
                 .ctx
@@ -149,6 +150,8 @@ impl StatusContext<'_> {
 /// The credentials of a bridge agent (relayer), for checking them against a group's read and send permissions.
 struct Client<'a> {
     agency: &'a str,
+    /// The governance account of the agent's agency.
+    governance_account: Address,
     account: Address,
     /// Whether the agent (relayer) authenticates with its agency's client certificate. Otherwise it uses its nodes'
     /// admin tokens, and may always read.
@@ -163,7 +166,10 @@ impl Client<'_> {
         let account = self.account;
         let read = permissions.get(Permission::Read);
         let send = permissions.get(Permission::Send);
-        if self.has_certificate && !read.is_open() && !read.name_client(agency, &format!("{agency}-sdk")) {
+        if self.has_certificate
+            && !read.is_open()
+            && !read.name_client(self.governance_account, &format!("{agency}-sdk"))
+        {
             return Some(format!(
                 "it may not read; have the committee add certificate/{agency}/{agency}-sdk to permission read"
             ));
@@ -323,17 +329,19 @@ mod tests {
             permissions.set(permission, Grantees::parse(permission, entry).unwrap());
             let client = Client {
                 agency: "bank",
+                governance_account: Address::repeat_byte(3),
                 account,
                 has_certificate,
                 is_refused,
             };
             client.lack(&permissions).unwrap_or_default()
         };
+        let [bank, shop] = [3, 4].map(|byte| format!("agency/{}", Address::repeat_byte(byte)));
         let own = format!("account/{account:#x}");
         let administrator = format!("administrator/{:#x}", Address::repeat_byte(2));
-        assert_eq!(lack(Permission::Read, "agency/bank", true, false), "");
-        assert_eq!(lack(Permission::Read, "agency/shop", false, false), "");
-        assert!(lack(Permission::Read, "agency/shop", true, false).contains("certificate/bank/bank-sdk"));
+        assert_eq!(lack(Permission::Read, &bank, true, false), "");
+        assert_eq!(lack(Permission::Read, &shop, false, false), "");
+        assert!(lack(Permission::Read, &shop, true, false).contains("certificate/bank/bank-sdk"));
         assert_eq!(lack(Permission::Send, &own, true, true), "");
         assert!(lack(Permission::Send, "nobody", true, false).contains(&own));
         assert_eq!(lack(Permission::Send, &administrator, true, false), "");

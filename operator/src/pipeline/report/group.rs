@@ -133,7 +133,7 @@ impl StatusContext<'_> {
         let declared = spec.agreed.iter().flat_map(|agreed| &agreed.permissions);
         let declared = declared.filter(|it| it.permission == PermissionName::Read);
         let entries: Vec<_> = declared.map(|it| &it.allow).chain(in_force).flatten().collect();
-        crate::permissions::unknown_readers(&entries, &self.ctx.manifests.agencies)
+        crate::permissions::unknown_readers(&entries, &self.outcomes.accounts)
     }
 
     fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {

@@ -46,6 +46,7 @@ impl ListenerTls for OneClient {
             role: Some("sdk".into()),
             agency: "agency-a".into(),
             name: "sdk".into(),
+            accounts: vec![],
             own_agency: true,
             public_key: None,
         })
