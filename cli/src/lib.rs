@@ -31,6 +31,7 @@
 //!
 //! - `terminal` formats output, and `manual` provides help examples, shell completion and man pages.
 //! - `metrics` parses a node's metrics, and `yaml_text` edits YAML while preserving its comments.
+//! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
 
 // The test fixtures are also compiled into the programs, so they refer to this crate by its name.
@@ -53,6 +54,7 @@ pub mod manual;
 pub mod metrics;
 mod outcome;
 pub mod paths;
+pub mod phrase;
 pub mod privacy;
 pub mod recover;
 pub mod sdk;

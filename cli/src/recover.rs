@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use althing_governance::Governance;
+use althing_governance::{ChangeRequest, Governance, Role};
 use althing_operator::genesis::GenesisDocument;
-use althing_operator::governance::{ChainView, rpc};
+use althing_operator::governance::{ChainView, Names, UnverifiedKey, rpc};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::recovery;
 use althing_types::genesis::Cryptography;
@@ -21,6 +21,7 @@ use serde::Serialize;
 use crate::backend::{Access, Backend, RunningNode};
 use crate::status::{GroupState, MemberState, NamespaceIndex, NamespaceStatus, Unreachable};
 use crate::terminal::output::{self, Format};
+use crate::vote::check_verified;
 
 /// The maximum size of a quorum-recovery document's file, in bytes. The text form is at most four times as long as the
 /// binary encoding.
@@ -160,6 +161,10 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
         merge(&options.documents, context.genesis.genesis.cryptography)?
     };
     context.check(&document)?;
+    if options.creates_or_signs() && !options.documents.is_empty() {
+        let unverified = unverified_sealers(&document.sealers, &context.survivor.1.governance, context.index.names());
+        check_verified(&unverified, backend.platform()).context("the document was not signed")?;
+    }
     if options.creates_or_signs() {
         let status = NamespaceStatus::of(&backend.observe().await?);
         let objections = objections(&status, &document, context.survivor.1.governance.fault_model());
@@ -183,6 +188,18 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
         ));
     }
     Ok(true)
+}
+
+/// Returns the `sealers` of a recovery document that do not seal yet and that no manifest names. Signing another
+/// agency's document is a vote for them.
+fn unverified_sealers(sealers: &SealerSet, state: &Governance, names: Names<'_>) -> Vec<UnverifiedKey> {
+    let requests = sealers
+        .as_slice()
+        .iter()
+        .map(|node| ChangeRequest::Role(*node, Role::Sealer));
+    requests
+        .flat_map(|request| names.unverified(state, &request, &[]))
+        .collect()
 }
 
 /// Returns the oldest block of the group named in `document` for which a local node still has receipts. Returns `None`
@@ -555,6 +572,19 @@ mod tests {
         };
         let governance = Governance::new(&genesis, B256::repeat_byte(9));
         RecoveryReport::of(&document, &governance, genesis.cryptography).unwrap()
+    }
+
+    #[test]
+    fn only_a_new_sealer_without_a_manifest_is_unverified() {
+        let [old, named, stranger] = [1, 2, 3].map(|number| NodeId::new([number; 64]));
+        let genesis = Genesis::with_defaults(7, GroupId::try_from(1).unwrap(), SealerSet::new(vec![old])).unwrap();
+        let names = Names {
+            nodes: &[(NodeName::new("named").unwrap(), named)].into(),
+            accounts: &[].into(),
+        };
+        let sealers = SealerSet::new(vec![old, named, stranger]);
+        let found = unverified_sealers(&sealers, &Governance::new(&genesis, B256::ZERO), names);
+        assert_eq!(found, [UnverifiedKey::Node(stranger)]);
     }
 
     #[test]

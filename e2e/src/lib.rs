@@ -24,6 +24,7 @@ pub mod mistakes;
 pub mod operator;
 mod pace;
 mod pages;
+mod phrases;
 mod ports;
 mod process;
 mod rng;
@@ -47,6 +48,7 @@ pub use manifests::{BackupPlan, Edition, GroupPlan, Manifests, StateKind, StoreP
 pub use member::{Member, own_cpu};
 pub use pace::{Intervals, Pace};
 pub use pages::{Page, Shell};
+pub use phrases::phrase_options;
 pub use process::run;
 pub use rng::SeededRng;
 pub use rpc::{Receipt, Rpc, RpcError};

@@ -14,9 +14,6 @@ use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError}
 use crate::name::AgencyName;
 use crate::status::abridge_list;
 
-/// The path of the manifest field that declares permissions. Every message about a declared permission begins with it.
-pub const AGREED_FIELD: &str = "spec.agreed.permissions";
-
 /// The governance accounts of the namespace's Agencies.
 type Accounts = BTreeMap<AgencyName, Address>;
 

@@ -240,6 +240,7 @@ fn replace(path: &Path, text: &str) -> anyhow::Result<()> {
 mod tests {
     use super::*;
     use crate::testing::bundle::certified;
+    use althing_cli::phrase::Phrase;
     use althing_cli::terminal::output::Format;
 
     fn fixture() -> (tempfile::TempDir, GlobalArgs, FolderArgs, PathBuf) {
@@ -270,10 +271,31 @@ mod tests {
     }
 
     fn import_of(file: &Path) -> ImportArgs {
+        let agency = serde_json::from_value(documents(file).unwrap().remove(0)).unwrap();
         ImportArgs {
             file: file.to_owned(),
             joins: vec![],
+            phrases: vec![Phrase::of("agency-a", &agency, &[]).unwrap()],
         }
+    }
+
+    #[test]
+    fn new_key_is_imported_only_with_its_phrase() {
+        let (_folder, global, location, genuine) = fixture();
+        let (_other_folder, _, _, forged) = fixture();
+        let phrases = import_of(&genuine).phrases;
+        let imports = |file: &Path, phrases: &[Phrase]| {
+            let args = ImportArgs {
+                phrases: phrases.to_vec(),
+                ..import_of(file)
+            };
+            import(&global, &location, &args).unwrap()
+        };
+        assert!(!imports(&genuine, &[]) && !imports(&forged, &phrases));
+        assert_eq!(fs::read_dir(&location.folder).unwrap().count(), 1);
+        assert!(imports(&genuine, &phrases) && imports(&genuine, &[]));
+        // The manifest has not been applied, so no status has recorded its key yet.
+        assert!(!imports(&forged, &[]));
     }
 
     #[test]

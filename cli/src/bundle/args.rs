@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::phrase::Phrase;
+
 /// Arguments of `bundle export`.
 #[derive(Debug, Args)]
 pub struct ExportArgs {
@@ -47,4 +49,7 @@ pub struct ImportArgs {
     /// Accept this Group although none of your agencies or nodes is in it yet; may be given several times
     #[arg(long = "join", value_name = "GROUP")]
     pub joins: Vec<String>,
+    /// The 35-digit phrase that an agency read out to you; give one for each agency that is new to you
+    #[arg(long = "phrase", value_name = "DIGITS")]
+    pub phrases: Vec<Phrase>,
 }

@@ -11,6 +11,7 @@ use super::args::ImportArgs;
 use super::diff::{Change, FieldChange, ImportContext, Outcome, diff, differences, fields, text};
 use super::export::document;
 use super::read;
+use crate::phrase::Phrase;
 use crate::terminal::output::{self, Format};
 
 /// The manifests received from another agency, with the effect that importing each would have.
@@ -28,8 +29,32 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
         joins: &args.joins,
         now: Timestamp::now(),
     };
-    let changes = diff(context, &bundle);
+    let mut changes = diff(context, &bundle);
+    for (name, agency) in bundle.namespaces.values().flat_map(|found| &found.agencies) {
+        let object = format!("Agency/{name}");
+        if let Some(change) = changes.iter_mut().find(|it| it.object == object && it.is_written()) {
+            change.refuse(Vec::from_iter(phrase_refusal(
+                known,
+                name.as_str(),
+                agency,
+                &args.phrases,
+            )));
+        }
+    }
     Ok(ImportPlan { bundle, changes })
+}
+
+/// Returns the reason to refuse an Agency whose key is new to the namespace, unless one of the `given` phrases verifies
+/// it. Once it has a manifest, its keys can be voted for.
+fn phrase_refusal(known: &NamespaceManifests, name: &str, agency: &Agency, given: &[Phrase]) -> Option<String> {
+    match Phrase::of(name, agency, &[]) {
+        Ok(phrase) if given.contains(&phrase) || phrase.is_known(name, known) => None,
+        Ok(_) => Some(format!(
+            "Agency/{name}: its key is new to you, and no --phrase matches it. Have {name} read out the phrase that `bundle inspect` \
+             shows for its own export; if you gave that phrase, this bundle is forged"
+        )),
+        Err(error) => Some(format!("Agency/{name}: its phrase cannot be computed: {error}")),
+    }
 }
 
 /// Validates the Agency and Node manifests in `bundle` against the namespace `known`, and returns the error messages.

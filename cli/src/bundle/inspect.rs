@@ -1,6 +1,5 @@
 //! Lists the contents of a bundle and checks their consistency, without a cluster.
 
-use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
 use althing_operator::accounts;
 use althing_operator::controller::Hold;
@@ -10,13 +9,13 @@ use althing_operator::name::Namespace;
 use althing_operator::pki::inspect::{first, verify_issued_by};
 use althing_operator::pki::request;
 use althing_operator::plan::PublicKey;
-use althing_types::NodeId;
 use anyhow::Context;
 use jiff::Timestamp;
 use serde::Serialize;
 
 use super::args::InspectArgs;
 use super::read;
+use crate::phrase::Phrase;
 use crate::terminal::output::{self, Format};
 use crate::terminal::wrap::{WIDTH, wrap};
 
@@ -108,11 +107,10 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
             "subject",
             &format!("{:?} of {:?}", found.common_name, found.organization),
         );
-        report.add_fact(
-            "phrase",
-            &phrase(name, found.public_key, external.governance_account.as_deref()),
-        );
-        report.add_fact("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone.");
+    }
+    if let Ok(phrase) = Phrase::of(name, agency, &[]) {
+        report.add_fact("phrase", &phrase.to_string());
+        report.add_fact("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone, and give what you hear to bundle import --phrase.");
     }
     for signed in &external.genesis {
         report.add_fact("genesis", &format!("{} {}", signed.group, signed.hash));
@@ -139,24 +137,6 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         report.add_obstacle(hold);
     }
     report
-}
-
-/// Computes the 30-digit fingerprint (about 100 bits) that agencies compare by telephone to authenticate each other.
-///
-/// It covers the agency's name, public key and governance account, so it survives the renewal of a certificate. It uses
-/// digits because they can be read out in any language.
-pub(crate) fn phrase(agency: &str, key: Option<NodeId>, account: Option<&str>) -> String {
-    let key = key.map(|key| key.to_string()).unwrap_or_default();
-    let digest = keccak256(format!(
-        "althing/phrase/v1 {agency} {key} {}",
-        account.unwrap_or_default().to_lowercase()
-    ));
-    let number = |bytes: &[u8]| bytes.iter().fold(0_u64, |all, byte| all << 8 | u64::from(*byte));
-    let groups = digest
-        .chunks(5)
-        .take(6)
-        .map(|bytes| format!("{:05}", number(bytes) % 100_000));
-    groups.collect::<Vec<_>>().join(" ")
 }
 
 fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timestamp) -> ObjectReport {
@@ -383,14 +363,6 @@ mod tests {
     fn inspect_reports_agency_that_is_not_external() {
         let own = "apiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {name: a}\nspec: {consortium: trade}\n";
         assert!(found(own)[0].problems[0].contains("would become an own agency"));
-    }
-
-    #[test]
-    fn phrase_differs_when_name_key_or_account_does() {
-        let of = |name, key, account| phrase(name, Some(NodeId::new([key; 64])), Some(account));
-        let genuine = of("a", 1, "0xab");
-        assert_eq!((genuine.len(), &genuine), (35, &of("a", 1, "0xAB")));
-        assert!(![of("b", 1, "0xab"), of("a", 2, "0xab"), of("a", 1, "0xac")].contains(&genuine));
     }
 
     #[test]

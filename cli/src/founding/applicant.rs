@@ -14,10 +14,10 @@ use super::args::JoinArgs;
 use super::folder::Folder;
 use super::init::{GROUP, Ground, add_agency, check_node_options, nodes_beside};
 use super::letter::{Application, Invitation, Terms, Welcome};
-use super::phrase::Phrase;
 use super::registrar::add_founder;
 use super::view::{View, owner_of};
 use crate::bundle::export::document;
+use crate::phrase::Phrase;
 
 const CONSORTIUM: &str =
     "The chain. Its key is with the registrar, whose phrase covers the certificates that you trust here.";
@@ -194,21 +194,22 @@ pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow:
 }
 
 /// Compares the verification phrases (key fingerprints) that the user has `given` with those of the existing members.
-/// Returns the members that remain unverified, each with its expected phrase, and fails if a given phrase matches no
-/// member.
-pub(super) fn check_phrases(
-    view: &View,
-    registrar: &AgencyName,
-    given: &[Phrase],
-) -> anyhow::Result<Vec<(AgencyName, Phrase)>> {
+/// Returns the members that remain unverified, and fails if a given phrase matches no member.
+fn check_phrases(view: &View, registrar: &AgencyName, given: &[Phrase]) -> anyhow::Result<Vec<AgencyName>> {
     let mut members = phrases_of_members(view, registrar)?;
     if let Some(wrong) = given.iter().find(|it| members.iter().all(|(_, phrase)| phrase != *it)) {
         anyhow::bail!(
-            "no member in the invitation has the phrase {wrong}. Have it read out again; if it still differs, the invitation is forged"
+            "no member in the invitation has the phrase {wrong}. It is typed correctly: if a member read it out from its phrase.txt, the invitation is forged"
         );
     }
     members.retain(|(_, phrase)| !given.contains(phrase));
-    Ok(members)
+    Ok(members.into_iter().map(|(name, _)| name).collect())
+}
+
+/// Formats a `--phrase` option with a placeholder for each of `members`.
+pub(super) fn phrase_options<'a>(members: impl Iterator<Item = &'a str>) -> String {
+    let options: Vec<_> = members.map(|name| format!("--phrase \"PHRASE OF {name}\"")).collect();
+    options.join(" ")
 }
 
 /// Builds the file with which an agency answers `invitation` and requests its certificate. Fails until the operator has
@@ -288,7 +289,7 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
 }
 
 /// Checks `welcome`, the file in which the inviting agency sends this agency its certificate. Returns the manifest
-/// folder extended by that certificate and the sender's signed genesis hash.
+/// folder extended by that certificate and the sender's signed genesis hash. `phrases` must verify every member.
 pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyhow::Result<Folder> {
     let from = &welcome.from;
     let to = &welcome.to;
@@ -296,7 +297,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
     let roots = view.consortium()?.1.spec.trust.iter().flat_map(|it| &it.certificates);
     let (name, agency) = view.own_agency()?;
     ensure!(name == to, "the welcome is for {to}, and you are {name}");
-    check_phrases(view, from, phrases)?;
+    let unverified = check_phrases(view, from, phrases)?;
     let pem = agency
         .status
         .as_ref()
@@ -313,6 +314,13 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
     if agency.spec.certificate.is_some() {
         return Ok(folder);
     }
+    // From now on, every Agency in the folder counts as verified. The registrar's phrase cannot vouch for the others,
+    // because the registrar could have invented them.
+    ensure!(
+        unverified.is_empty(),
+        "each member must read out its phrase to you; add {}",
+        phrase_options(unverified.iter().map(AgencyName::as_str))
+    );
     ensure!(
         certificate.is_valid_at(view.now)
             && roots

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::args::ApproveArgs;
 use super::folder::Folder;
-use super::phrase::Phrase;
 use super::view::View;
+use crate::phrase::Phrase;
 
 /// The node roles and the committee seat that a new agency requests in one group.
 #[derive(Clone)]
@@ -83,15 +83,16 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
 /// request itself.
 pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Requests)> {
     let name = &args.agency;
+    let expected = Phrase::of(name.as_str(), &asked.agency, &[])?;
     match &args.phrase {
         Some(phrase) => ensure!(
-            Phrase::of(name.as_str(), &asked.agency, &[])? == *phrase,
-            "the phrase is not that of the {name} that asks. Have it read out again; if it still differs, somebody else has its name"
+            expected == *phrase,
+            "the phrase is not that of the {name} that asks. It is typed correctly: if {name} read it out from its phrase.txt, somebody else has its name"
         ),
         // The registrar's signature is not enough: it could certify a key of its own under any name.
         None => ensure!(
-            view.known.agencies.contains_key(name),
-            "{name} is new to you: call it, and give the phrase that it reads out to --phrase"
+            expected.is_known(name.as_str(), &view.known),
+            "the key of {name} is new to you: call it, and give the phrase that it reads out to --phrase"
         ),
     }
     let [requests] = asked.requests.as_slice() else {

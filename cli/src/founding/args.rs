@@ -8,7 +8,7 @@ use std::str::FromStr;
 use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NameError, NodeName};
 use clap::{Args, Subcommand};
 
-use super::phrase::Phrase;
+use crate::phrase::Phrase;
 
 // A doc comment here would replace the description of the program in its help.
 #[derive(Debug, Subcommand)]
@@ -165,7 +165,7 @@ pub(super) struct JoinArgs {
     /// Refuse an invitation for another agency than this one
     #[arg(long, value_name = "NAME", value_parser = name::<AgencyName>)]
     pub(super) agency: Option<AgencyName>,
-    /// The 30-digit phrase that a member read out to you, if you have called already; may be given several times
+    /// The 35-digit phrase that a member read out to you, if you have called already; may be given several times
     #[arg(long = "phrase", value_name = "DIGITS")]
     pub(super) phrases: Vec<Phrase>,
     #[command(flatten)]
@@ -179,7 +179,7 @@ pub(super) struct JoinArgs {
 pub(super) struct AdmitArgs {
     #[arg(value_name = "APPLICATION", help = "The file that the invited agency sent")]
     pub(super) file: PathBuf,
-    /// The 30-digit phrase that the applying agency read out to you
+    /// The 35-digit phrase that the applying agency read out to you
     #[arg(long, value_name = "DIGITS")]
     pub(super) phrase: Phrase,
     /// Let the co-founding agency have more sealers than you have nodes
@@ -194,8 +194,8 @@ pub(super) struct AdmitArgs {
 pub(super) struct AcceptArgs {
     #[arg(value_name = "WELCOME", help = "The file that the registrar sent")]
     pub(super) file: PathBuf,
-    /// The 30-digit phrase that a member read out to you; give one for each, or compare them with join's output
-    #[arg(long = "phrase", value_name = "DIGITS")]
+    /// The 35-digit phrase that a member read out to you; give one for each member
+    #[arg(long = "phrase", value_name = "DIGITS", required = true)]
     pub(super) phrases: Vec<Phrase>,
 }
 
@@ -204,7 +204,7 @@ pub(super) struct ApproveArgs {
     /// The new agency
     #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
     pub(super) agency: AgencyName,
-    /// The 30-digit phrase that the new agency read out to you; not needed if you have admitted or imported it
+    /// The 35-digit phrase that the new agency read out to you; not needed if you have admitted or imported it
     #[arg(long, value_name = "DIGITS")]
     pub(super) phrase: Option<Phrase>,
     /// The group that the new agency joins [default: the only one that it asks for]

@@ -20,7 +20,6 @@ mod args;
 mod folder;
 mod init;
 pub mod letter;
-pub mod phrase;
 mod registrar;
 mod run;
 mod view;

@@ -23,10 +23,14 @@ use super::args::{AdmitArgs, InviteArgs};
 use super::folder::{DRAFT, Folder, INVITED, name_of, parse};
 use super::init::seat;
 use super::letter::{Application, Invitation, Letter, Terms, Welcome};
-use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::{View, error_of};
 use crate::bundle::ExportArgs;
 use crate::bundle::export::{self, GenesisDocuments, document};
+use crate::phrase::Phrase;
+
+/// The name of the file, in an invited agency's manifest folder, that holds the verification phrase (key fingerprint)
+/// to read out to the inviting agency.
+pub(super) const APPLICATION_PHRASE_FILE: &str = "application-phrase.txt";
 
 fn registrar(view: &View) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
     let (name, consortium) = view.consortium()?;
@@ -303,8 +307,8 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
     let agency = facts.agencies.get(name).context("no Agency")?;
     ensure!(
         Phrase::of(name.as_str(), agency, &[])?.answering(invitation.id()) == args.phrase,
-        "the phrase is not that of this application. Have {name} read out its {APPLICATION_PHRASE_FILE} again; if it still \
-         differs, the file is not theirs, or your invitation was altered on its way"
+        "the phrase is not that of this application. It is typed correctly: if {name} read it out from its \
+         {APPLICATION_PHRASE_FILE}, the file is not theirs, or your invitation was altered on its way"
     );
     let mut admitted = found.spec.registrar.iter().flat_map(|it| &it.admit);
     match admitted.find(|it| it.agency == name.as_str()) {

@@ -17,13 +17,13 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, InitArgs, InviteArgs, JoinArgs};
-use super::folder::{DRAFT, Folder, INVITED};
+use super::folder::{DRAFT, Folder, INVITED, name_of};
 use super::init::{self, FIRST_GROUP};
 use super::letter::{Invitation, Letter};
-use super::phrase::{APPLICATION_PHRASE_FILE, Phrase};
 use super::view::View;
 use super::{applicant, approve, registrar};
 use crate::backend::Backend;
+use crate::phrase::Phrase;
 use crate::status::{Approval, Platform, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::progress::Progress;
@@ -336,16 +336,19 @@ impl Session<'_> {
         let mut folder = view.folder.clone();
         folder
             .files
-            .insert(APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
+            .insert(registrar::APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
         self.keep_phrase(&view, folder, &own)?;
         // Report the application's phrase instead, because that is the one that `admit` expects.
         self.report.phrase = Some(answer.to_string());
         let file = self.send(&Letter::Application(application), out)?;
-        for (member, phrase) in applicant::phrases_of_members(&view, &invitation.from)? {
+        // The members' phrases are not shown, because giving `accept` a copy of them would verify nothing.
+        for (member, _) in applicant::phrases_of_members(&view, &invitation.from)? {
             let yours = if member == invitation.from { &answer } else { &own };
             self.next(
                 format!("you and {member}"),
-                format!("read out your phrases by telephone; yours for them is {yours}, and theirs must be {phrase}"),
+                format!(
+                    "read out your phrases by telephone; yours for them is {yours}, and you need theirs for `accept`"
+                ),
             );
         }
         self.next(
@@ -369,13 +372,9 @@ impl Session<'_> {
         self.note(format!("{name} has its certificate."));
         self.report.phrase = Some(registrar::phrase(&view)?.to_string());
         let file = self.send(&Letter::Welcome(welcome), out)?;
-        self.next(
-            name,
-            format!(
-                "[kubectl] althing accept {file} --phrase \"PHRASE OF {}\"",
-                invitation.from
-            ),
-        );
+        let members = invitation.objects.iter().filter(|it| it["kind"] == "Agency");
+        let phrases = applicant::phrase_options(members.map(name_of));
+        self.next(name, format!("[kubectl] althing accept {file} {phrases}"));
         if !invitation.terms.is_founding() {
             self.next("you, after that", self.command(&view, &format!("approve {name}")));
         }
@@ -390,13 +389,6 @@ impl Session<'_> {
         let view = self.view().await?;
         let group = &welcome.group;
         let folder = applicant::accept(&view, &welcome, &args.phrases)?;
-        let unchecked = applicant::check_phrases(&view, &welcome.from, &args.phrases)?;
-        // Print these warnings now, because the report appears only once the nodes are running.
-        let mut progress = Progress::new();
-        for (member, phrase) in unchecked {
-            progress.done(&format!("Not checked here: {member} must have read out {phrase}."));
-        }
-        progress.finish();
         let is_founder = is_founder(&view, group);
         self.commit(&view, folder, is_founder).await?;
         let view = self.until_running(is_founder.then_some(group.as_str())).await?;

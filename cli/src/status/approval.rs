@@ -2,12 +2,13 @@
 
 use althing_governance::{Ballot, BlockTime, ChangeId, Role, Subject, SystemConfig};
 use althing_operator::governance::{
-    AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, awaited_sealers, entries, open, value_text,
+    AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, UnverifiedKey, awaited_sealers, entries, open,
+    role_text,
 };
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::status::ObjectRef;
 use althing_types::{Address, GroupId};
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 
 use super::model::GroupState;
 use super::observation::{Gap, Observation};
@@ -48,7 +49,14 @@ pub struct Approval {
     pub asked_by: Vec<String>,
     /// Whether a manifest in this namespace declares the change.
     pub declared: bool,
-    #[serde(serialize_with = "sentence")]
+    /// The keys that would gain a right although no manifest in this namespace names them. `vote` and the web console
+    /// refuse the change unless this list is empty.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unverified: Vec<UnverifiedKey>,
+    /// The description of `effect`, with agencies shown by name.
+    #[serde(rename = "effect")]
+    pub effect_text: Option<String>,
+    #[serde(skip)]
     pub effect: Option<Effect>,
     #[serde(skip)]
     pub ballot: Option<Ballot>,
@@ -61,10 +69,6 @@ pub struct Approval {
     pub may_withdraw: Vec<AgencyName>,
 }
 
-fn sentence<S: Serializer>(effect: &Option<Effect>, serializer: S) -> Result<S::Ok, S::Error> {
-    effect.as_ref().map(ToString::to_string).serialize(serializer)
-}
-
 /// Returns the changes that are open to a vote in `group`. Changes in the manifests that refer to something unknown,
 /// such as a node without a nodeID, are reported in `gaps`.
 pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut Vec<Gap>) -> Vec<Approval> {
@@ -74,16 +78,19 @@ pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut
         let changes = status.iter().flat_map(|status| &status.facts.changes);
         // On a machine, the recorded status dates from the last `up` and may be outdated, so it is not used.
         let changes = changes.filter(|_| observation.platform == super::Platform::Cluster);
-        return changes.filter_map(|change| recorded(name, group, change)).collect();
+        return changes
+            .filter_map(|change| recorded(observation, name, group, change))
+            .collect();
     };
     let index = &observation.index;
     let (declared, lacking) = entries(index.agreed.get(name), &index.nodes, &index.accounts);
     gaps.extend(lacking.into_iter().map(|why| Gap::Entry {
         group: name.clone(),
-        why,
+        why: why.to_string(),
     }));
     let asks = || index.asks.get(name).into_iter().flatten();
     let all: Vec<_> = declared.iter().chain(asks().map(|ask| &ask.entry)).cloned().collect();
+    let declared_requests: Vec<_> = declared.iter().map(|entry| entry.request.clone()).collect();
     let described = open(view, &all).into_iter().map(|change| {
         let is_it = |entry: &althing_operator::governance::Entry| {
             entry.request == change.ballot.request && entry.number_on(&view.governance) == change.ballot.number
@@ -92,6 +99,9 @@ pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut
         Approval {
             asked_by: askers.map(|ask| ask.agency.to_string()).collect(),
             declared: declared.iter().any(is_it),
+            unverified: index
+                .names()
+                .unverified(&view.governance, &change.ballot.request, &declared_requests),
             ..on_chain(observation, (name, group), view, &change)
         }
     });
@@ -127,8 +137,8 @@ fn on_chain(
         group_id: group.id,
         id: change.id,
         subject: names.subject(&subject),
-        from: in_force.unwrap_or_else(|| value_text(&governance.value(&subject))),
-        to: value_text(&to),
+        from: in_force.unwrap_or_else(|| names.value(&governance.value(&subject))),
+        to: names.value(&to),
         force: ballot.force,
         votes: governance.tally(&subject, &to, ballot.force).0,
         needed: governance.required_weight(),
@@ -138,6 +148,8 @@ fn on_chain(
         awaited: awaited_sealers(view, &ballot.request, names).unwrap_or_default(),
         asked_by: vec![],
         declared: false,
+        unverified: vec![],
+        effect_text: Some(change.effect.describe(names)),
         effect: Some(change.effect.clone()),
         ballot: Some(ballot.clone()),
         may_vote: may_vote.into_iter().map(|(agency, _)| agency.clone()).collect(),
@@ -145,15 +157,16 @@ fn on_chain(
     }
 }
 
-fn recorded(name: &GroupName, group: &GroupState, change: &Change) -> Option<Approval> {
+fn recorded(observation: &Observation, name: &GroupName, group: &GroupState, change: &Change) -> Option<Approval> {
     if !matches!(change.stage, Stage::Voting | Stage::Asked | Stage::AwaitingApproval) {
         return None;
     }
     let role = |text: &str| {
         let mut roles = [Role::Sealer, Role::Observer, Role::Free].into_iter();
-        roles.find(|role| value_text(&althing_governance::Value::Role(*role)) == text)
+        roles.find(|role| role_text(*role) == text)
     };
     let roles = role(&change.from).zip(role(&change.to)).zip(group.protocol);
+    let effect = roles.map(|((from, to), kind)| Effect::of_role(group.sealers.len(), from, to, kind.fault_model()));
     Some(Approval {
         group: name.clone(),
         group_id: group.id,
@@ -170,7 +183,9 @@ fn recorded(name: &GroupName, group: &GroupState, change: &Change) -> Option<App
         awaited: vec![],
         asked_by: vec![],
         declared: change.stage == Stage::AwaitingApproval,
-        effect: roles.map(|((from, to), kind)| Effect::of_role(group.sealers.len(), from, to, kind.fault_model())),
+        unverified: vec![],
+        effect_text: effect.as_ref().map(|it| it.describe(observation.index.names())),
+        effect,
         ballot: None,
         may_vote: vec![],
         may_withdraw: vec![],

@@ -3,6 +3,7 @@
 pub(crate) mod backend;
 pub(crate) mod bundle;
 mod manifests;
+pub(crate) mod proposal;
 pub(crate) mod status;
 
 pub(crate) use manifests::*;

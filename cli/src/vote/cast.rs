@@ -3,13 +3,14 @@
 use std::time::{Duration, Instant};
 
 use althing_governance::{Ballot, Governance};
-use althing_operator::governance::{Act, Call, change_request_text, rpc};
+use althing_operator::governance::{Act, Call, Names, rpc};
 use althing_operator::name::AgencyName;
 use althing_operator::transaction::ChainTarget;
 use althing_types::Address;
 use anyhow::{Context, ensure};
 use serde::Serialize;
 
+use super::verification::check_verified;
 use crate::status::{Approval, NamespaceStatus, StatusClient};
 
 /// How long to wait for a submitted vote to appear on the chain.
@@ -33,11 +34,11 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    pub(super) fn describe(self, approval: &Approval) -> String {
+    pub(super) fn describe(self, approval: &Approval, names: Names<'_>) -> String {
         let name = &approval.subject;
         match (self, &approval.ballot) {
             (Self::Recorded { votes, needed }, _) => format!("recorded: {votes} of {needed} votes for it"),
-            (Self::Passed, Some(ballot)) => format!("passed: {}", change_request_text(name, &ballot.request)),
+            (Self::Passed, Some(ballot)) => format!("passed: {}", names.request(&ballot.request)),
             (Self::Passed, None) => "passed".to_owned(),
             (Self::Overtaken, _) => format!("another change of {name} passed first"),
         }
@@ -49,10 +50,13 @@ impl Outcome {
 /// # Errors
 ///
 /// Fails if the group's state or genesis is unknown, if the agency is run elsewhere, has no committee seat or has no
-/// vote to withdraw, or if the group lacks the quorum to record the transaction.
+/// vote to withdraw, if the vote is for an unverified key, or if the group lacks the quorum to record the transaction.
 pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
     let name = &approval.group;
     let program = status.platform.program();
+    if !withdraw {
+        check_verified(&approval.unverified, status.platform).context("the vote was not sent")?;
+    }
     let unread = || format!("no node of {} gives the state of group {name}", status.namespace);
     let group = status.group(approval.group_id).with_context(unread)?;
     let (view, ballot) = group
@@ -97,7 +101,7 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, w
         group: name.clone(),
         chain: ChainTarget::of(genesis, view),
         agency: agency.clone(),
-        subject: approval.subject.clone(),
+        subject: call.subject_text(&ballot.request.subject(), status.index.names()),
         call,
     })
 }

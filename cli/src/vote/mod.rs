@@ -4,6 +4,9 @@
 
 mod cast;
 mod render;
+#[cfg(test)]
+mod tests;
+mod verification;
 
 use std::time::{Duration, Instant};
 
@@ -16,6 +19,8 @@ use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 
 pub use cast::{Outcome, act, cast, outcome};
+pub use verification::Verification;
+pub(crate) use verification::check_verified;
 
 /// The minimum number of hex digits of a governance change's id that the user must give to select that change.
 const ID_LETTERS_MIN: usize = 6;
@@ -96,7 +101,7 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
     let approval = find(&status, &args.change)?;
     let agency = select_voter(&status, approval, args)?;
     let effect = approval
-        .effect
+        .effect_text
         .iter()
         .filter(|_| !args.withdraw)
         .map(|effect| format!("; {effect}"));
@@ -105,7 +110,7 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
     let outcome = cast(client, &status, approval, &agency, args.withdraw).await?;
     match format {
         Format::Json => output::json(&outcome)?,
-        Format::Table => output::text(&format!("{}\n", outcome.describe(approval)))?,
+        Format::Table => output::text(&format!("{}\n", outcome.describe(approval, status.index.names())))?,
     }
     Ok(true)
 }

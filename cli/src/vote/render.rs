@@ -3,7 +3,8 @@
 use althing_governance::ChangeRequest;
 use althing_operator::governance::short;
 
-use crate::status::{Approval, NamespaceStatus};
+use super::verification::{instructions, warning};
+use crate::status::{Approval, NamespaceStatus, Platform};
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{COLUMNS, field};
 
@@ -13,21 +14,22 @@ const SUBJECT_LETTERS: usize = 42;
 
 /// Formats each change that is open to a vote as a paragraph, with blank lines between them.
 pub(super) fn text(status: &NamespaceStatus, paint: Painter) -> String {
-    let blocks = status
-        .approvals
-        .iter()
-        .map(|it| block(it, status.platform.program(), paint));
+    let blocks = status.approvals.iter().map(|it| block(it, status.platform, paint));
     blocks.collect::<Vec<_>>().join("\n")
 }
 
-fn block(approval: &Approval, program: &str, paint: Painter) -> String {
+fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
+    let program = platform.program();
     let id = short(&approval.id);
     let field = |label, text: &str| field(paint, label, text, COLUMNS);
     let mut text = format!("{} in {}\n", paint.paint(Style::Strong, &id), approval.group);
     let force = if approval.force { ", by force" } else { "" };
     text += &field("change", &format!("{}{force}", change(approval)));
+    if !approval.unverified.is_empty() {
+        text += &field("mind", &warning(&approval.unverified));
+    }
     if let Some(effect) = &approval.effect {
-        text += &field("effect", &effect.to_string());
+        text += &field("effect", approval.effect_text.as_deref().unwrap_or_default());
         if effect.lowers_tolerance() {
             text += &field("mind", "fewer sealers may fail afterwards");
         }
@@ -46,7 +48,9 @@ fn block(approval: &Approval, program: &str, paint: Painter) -> String {
     for sealer in &approval.awaited {
         text += &field("waits", &sealer.to_string());
     }
-    if let Some(agency) = approval.may_vote.first() {
+    if !approval.unverified.is_empty() {
+        text += &field("verify", &instructions(&approval.unverified, platform));
+    } else if let Some(agency) = approval.may_vote.first() {
         text += &field("do", &format!("{program} vote {id} --as {agency}"));
     }
     text

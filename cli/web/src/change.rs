@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use althing_cli::status::{Approval, ChainRole, GroupState};
 use althing_governance::{ChangeRequest, GovernanceRefusal, Role};
-use althing_operator::governance::{Deployment, Effect, Majority, Tolerance, value_text};
+use althing_operator::governance::{Deployment, Effect, Majority, Tolerance, role_text};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission};
 use maud::{Markup, html};
@@ -16,8 +16,8 @@ use crate::{states, t};
 
 /// Returns the name of the agency that owns `account`, or the abbreviated address if there is none.
 pub(crate) fn account(cx: &Context, account: &Address) -> String {
-    let known = cx.status.index.accounts.iter().find(|(_, it)| *it == account);
-    known.map_or_else(|| ui::short(&account.to_string()), |(name, _)| name.to_string())
+    let known = cx.status.index.names().agency_name(account);
+    known.map_or_else(|| ui::short(&account.to_string()), ToString::to_string)
 }
 
 pub(crate) fn role(cx: &Context, role: Role) -> String {
@@ -90,7 +90,7 @@ pub(crate) fn title_of(cx: &Context, approval: &Approval) -> String {
     let index = &cx.status.index;
     let of_node = || {
         let mut roles = [Role::Sealer, Role::Observer, Role::Free].into_iter();
-        let role = roles.find(|it| value_text(&althing_governance::Value::Role(*it)) == *to)?;
+        let role = roles.find(|it| role_text(*it) == to)?;
         Some(ChangeRequest::Role(*index.nodes.get(subject.as_str())?, role))
     };
     let of_seat = || {
@@ -214,6 +214,12 @@ impl Consequences {
 
     pub(crate) fn say(&mut self, tone: Tone, sentence: String) {
         self.sentences.push((tone, sentence));
+    }
+
+    /// Removes the sentences that call the change safe. They assume that a new key belongs to an independent company,
+    /// which is not known of an unverified one.
+    pub(crate) fn remove_reassurances(&mut self) {
+        self.sentences.retain(|(tone, _)| *tone != Tone::Good);
     }
 
     /// Returns whether any consequence is severe, in which case the user must type a name to confirm the vote.
@@ -377,10 +383,7 @@ impl Consequences {
     fn permission(&mut self, cx: &Context, added: &[Grantee], removed: &[Grantee]) {
         // These lists are never abridged, because the voter must see every entry that changes.
         let list = |entries: &[Grantee]| {
-            let name = |entry: &Grantee| match entry {
-                Grantee::Account(it) if cx.status.index.accounts.values().any(|known| known == it) => account(cx, it),
-                other => other.to_string(),
-            };
+            let name = |entry| cx.status.index.names().grantee(entry);
             cx.language.list(&entries.iter().map(name).collect::<Vec<_>>())
         };
         if !added.is_empty() {

@@ -68,9 +68,11 @@ impl Home {
         std::fs::write(&file, text).unwrap();
         let file = file.to_str().unwrap();
         let theirs = other.folder.to_str().unwrap();
+        let inspected = self.bundle(&["inspect", file, "-o", "json"]).await;
+        let phrase = althing_e2e::phrase_options(&inspected).unwrap().remove(0);
         other.bundle(&["inspect", file]).await;
-        other.bundle(&["diff", file, "-f", theirs]).await;
-        let told = other.bundle(&["import", file, "-f", theirs]).await;
+        other.bundle(&["diff", file, "-f", theirs, &phrase]).await;
+        let told = other.bundle(&["import", file, "-f", theirs, &phrase]).await;
         assert!(told.ends_with(": applied\n"), "{told}");
     }
 

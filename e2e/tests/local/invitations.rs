@@ -20,7 +20,7 @@ pub(crate) async fn founded(options_of_init: &str) -> Shell {
         a invite agency-b --dir agency-a
         b join agency-b-invitation.yaml --nodes node-2,node-3 --dir agency-b
         a admit agency-b-application.yaml --phrase "$(cat agency-b/application-phrase.txt)" --dir agency-a
-        b accept agency-b-welcome.yaml --dir agency-b
+        b accept agency-b-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --dir agency-b
         "#
     );
     desk.run_commands(&commands, PATIENCE).await.unwrap();
@@ -51,6 +51,14 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
         a admit agency-c-application.yaml --phrase "$(cat agency-c/application-phrase.txt)" --dir agency-a
         c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" --dir agency-c
         a approve agency-c --dir agency-a | grep 'Next, agency-b'
+        "#;
+    desk.run_commands(commands, PATIENCE).await.unwrap();
+
+    // Until B has heard the phrase, C could be the registrar's invention. B can vote neither for its node nor for its seat.
+    let commands = r#"until b approvals >shown && [ $(grep -c 'unverified key' shown) = 2 ]; do sleep 0.5; done
+        if grep 'althing vote' shown; then exit 1; fi
+        for id in $(grep -o '^0x[0-9a-f]*' shown); do if b vote $id --as agency-b 2>>refused; then exit 1; fi; done
+        [ $(grep -c 'althing approve AGENCY --phrase' refused) = 2 ]
         b approve agency-c --phrase "$(cat agency-c/phrase.txt)" --dir agency-b | grep passed
         "#;
     desk.run_commands(commands, PATIENCE).await.unwrap();

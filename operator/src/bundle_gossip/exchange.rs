@@ -25,10 +25,19 @@ const RECEIVED_MAX: usize = 128;
 /// verified nor stored, by digest.
 pub type Received = BTreeMap<B256, Arc<SignedBundle>>;
 
-/// A node's JSON-RPC response to `althing_exchangeBundles`.
+/// A node's JSON-RPC response to `althing_exchangeBundles`. Decoding fails if the response reports an error.
 #[derive(Debug, Deserialize)]
+#[serde(try_from = "Value")]
 pub struct Answer {
     result: Held,
+}
+
+impl TryFrom<Value> for Answer {
+    type Error = jsonrpc::Error;
+
+    fn try_from(response: Value) -> Result<Self, Self::Error> {
+        jsonrpc::result(&response).map(|result| Self { result })
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -139,6 +148,13 @@ fn request(known: &[&B256], given: &[&SignedBundle]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn error_wins_over_a_result() {
+        let response = json!({"result": {"held": [], "bundles": []}, "error": {"code": -1, "message": "not allowed"}});
+        let error = serde_json::from_value::<Answer>(response).unwrap_err();
+        assert!(error.to_string().contains("not allowed"), "{error}");
+    }
 
     #[test]
     fn refusals_of_a_node_are_read() {

@@ -11,8 +11,7 @@ use althing_governance::{
 use althing_types::{Address, Genesis, NodeId};
 use serde::{Serialize, Serializer};
 
-use super::ChainView;
-use super::change::change_request_text;
+use super::{ChainView, Names};
 use crate::name::{AgencyName, GroupName};
 use crate::pki::PrivateKey;
 use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
@@ -31,7 +30,7 @@ pub struct Act {
     pub chain: ChainTarget,
     pub agency: AgencyName,
     pub call: Call,
-    /// The name of the node, agency or setting that the call concerns, for messages.
+    /// What the call concerns, for messages. See [`Call::subject_text`].
     pub subject: String,
 }
 
@@ -103,6 +102,14 @@ pub enum Call {
 }
 
 impl Call {
+    /// Describes what the call concerns: for a vote the whole change, and otherwise the name of `subject`.
+    pub fn subject_text(&self, subject: &Subject, names: Names<'_>) -> String {
+        match self {
+            Self::Vote { ballot, .. } => names.request(&ballot.request),
+            _ => names.subject(subject),
+        }
+    }
+
     /// Returns the ABI-encoded call data for the governance contract at [`abi::ADDRESS`].
     pub fn input(&self) -> Bytes {
         match self {
@@ -141,13 +148,7 @@ impl fmt::Display for Act {
             group, agency, subject, ..
         } = self;
         match &self.call {
-            Call::Vote {
-                ballot: Ballot { request, number, .. },
-                ..
-            } => {
-                let request = change_request_text(subject, request);
-                write!(f, "{agency} votes in {group}: {request} (change {number})")
-            }
+            Call::Vote { ballot, .. } => write!(f, "{agency} votes in {group}: {subject} (change {})", ballot.number),
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),
             Call::RequestLease(request) if request.reason == RETURNING => {

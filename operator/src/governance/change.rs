@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use althing_governance::{ChangeRequest, Role, Value};
+use althing_governance::Value;
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of a permission's entries that a message lists. Longer lists are shown as a count.
-const ENTRIES_SHOWN: usize = 8;
+use super::Names;
+
 /// The maximum length, in bytes, of a permission's value in the status of a change. Longer values are shown as a count
 /// of entries.
 const VALUE_LETTERS: usize = 64;
@@ -81,37 +81,10 @@ impl fmt::Display for Stage {
     }
 }
 
-/// Formats a governance value for display, in the spelling of manifests. A long permission list is shown as a count.
-pub fn value_text(value: &Value) -> String {
-    match value {
-        Value::Role(Role::Sealer) => "Sealer".to_owned(),
-        Value::Role(Role::Observer) => "Observer".to_owned(),
-        Value::Role(Role::Free) => "Free".to_owned(),
-        Value::Number(number) => number.to_string(),
-        Value::Text(text) => text.clone(),
-        Value::Flag(true) => "Yes".to_owned(),
-        Value::Flag(false) => "No".to_owned(),
-        Value::Grantees(grantees) => match grantees.entries().len() {
-            0..=ENTRIES_SHOWN => grantees.to_string(),
-            count => format!("{count} entries"),
-        },
-    }
-}
-
-/// Describes a requested change in a sentence, such as "node-1 is to be Sealer". `subject` is the name of what is
-/// changed.
-pub fn change_request_text(subject: &str, request: &ChangeRequest) -> String {
-    match request {
-        ChangeRequest::Weight(_, 0) => format!("{subject} is to lose its seat"),
-        ChangeRequest::Weight(_, weight) => format!("{subject} is to have a seat of weight {weight}"),
-        _ => format!("{subject} is to be {}", value_text(&request.to())),
-    }
-}
-
 /// Formats a governance value for a [`Change`], replacing a permission list that is too long with its number of
 /// entries.
-pub(super) fn status_text(value: &Value) -> String {
-    match (value, value_text(value)) {
+pub(super) fn status_text(names: Names<'_>, value: &Value) -> String {
+    match (value, names.value(value)) {
         (Value::Grantees(grantees), text) if text.len() > VALUE_LETTERS => {
             format!("{} entries", grantees.entries().len())
         }
@@ -130,7 +103,11 @@ mod tests {
     fn voters_read_the_entries_and_a_status_their_number() {
         let entries = [1, 2].map(|byte| Grantee::Account(Address::repeat_byte(byte)));
         let value = Value::Grantees(Grantees::new(entries.clone()).unwrap());
-        assert_eq!(value_text(&value), format!("{},{}", entries[0], entries[1]));
-        assert_eq!(status_text(&value), "2 entries");
+        let names = Names {
+            nodes: &[].into(),
+            accounts: &[].into(),
+        };
+        assert_eq!(names.value(&value), format!("{},{}", entries[0], entries[1]));
+        assert_eq!(status_text(names, &value), "2 entries");
     }
 }

@@ -7,8 +7,10 @@ use althing_governance::{ChangeRequest, Governance, PROTOCOL_VERSION, Role};
 use althing_types::permissions::{Grantee, Permission};
 use althing_types::{Address, FaultModel};
 
-/// The consequences of a governance change, which `Display` describes for users. Fields named `now` and `then` hold the
-/// values before and after the change.
+use super::Names;
+
+/// The consequences of a governance change, which [`Effect::describe`] puts into words. Fields named `now` and `then`
+/// hold the values before and after the change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// A node's role changes. `now` and `then` give the fault tolerance before and after, and are equal if the number
@@ -167,18 +169,17 @@ impl fmt::Display for Tolerance {
     }
 }
 
-impl fmt::Display for Effect {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Effect {
+    /// Describes the effect for voters, with agencies shown by name.
+    pub fn describe(&self, names: Names<'_>) -> String {
         match self {
-            Self::Sealers { now, then } if now == then => write!(f, "{now} as before"),
-            Self::Sealers { now, then } => write!(f, "{then} instead of {now}"),
-            Self::Committee { now, then } => write!(
-                f,
+            Self::Sealers { now, then } if now == then => format!("{now} as before"),
+            Self::Sealers { now, then } => format!("{then} instead of {now}"),
+            Self::Committee { now, then } => format!(
                 "a change needs {} of {} votes instead of {} of {}; every open vote is void",
                 then.needed, then.all, now.needed, now.all
             ),
-            Self::Threshold { now, then } => write!(
-                f,
+            Self::Threshold { now, then } => format!(
                 "a change needs more than {then}% of the votes instead of more than {now}%; every open vote is void"
             ),
             Self::Operator {
@@ -196,28 +197,34 @@ impl fmt::Display for Effect {
                         "; accounts that listDeployAndCreateManager does not name then may not deploy"
                     }
                 };
-                write!(f, "{account} {may} deploy contracts as an operator{others}")
+                format!(
+                    "{} {may} deploy contracts as an operator{others}",
+                    names.agency(account)
+                )
             }
             Self::Frozen {
                 account,
                 is_frozen: true,
             } => {
-                write!(f, "transactions of {account} have no effect until a vote unfreezes it")
+                format!(
+                    "transactions of {} have no effect until a vote unfreezes it",
+                    names.agency(account)
+                )
             }
-            Self::Frozen { account, .. } => write!(f, "transactions of {account} take effect again"),
+            Self::Frozen { account, .. } => format!("transactions of {} take effect again", names.agency(account)),
             Self::Permission { added, removed } => {
-                let added = added.iter().map(|entry| format!("adds {entry}"));
-                let removed = removed.iter().map(|entry| format!("removes {entry}"));
-                f.write_str(&added.chain(removed).collect::<Vec<_>>().join("; "))
+                let added = added.iter().map(|entry| format!("adds {}", names.grantee(entry)));
+                let removed = removed.iter().map(|entry| format!("removes {}", names.grantee(entry)));
+                added.chain(removed).collect::<Vec<_>>().join("; ")
             }
-            Self::Version => f.write_str(
+            Self::Version => String::from(
                 "passes once every sealer's program supports it; cannot be undone, and observers with older programs stop",
             ),
             Self::Setting {
                 key,
                 voted: Some(value),
-            } => write!(f, "replaces the {key} of {value} that an earlier vote set"),
-            Self::Setting { key, voted: None } => write!(f, "replaces the {key} of the genesis"),
+            } => format!("replaces the {key} of {value} that an earlier vote set"),
+            Self::Setting { key, voted: None } => format!("replaces the {key} of the genesis"),
         }
     }
 }
@@ -229,9 +236,13 @@ mod tests {
     #[test]
     fn losing_a_sealer_lowers_tolerance_by_the_fault_model() {
         let leaves = |sealers, model| Effect::of_role(sealers, Role::Sealer, Role::Free, model);
+        let names = Names {
+            nodes: &[].into(),
+            accounts: &[].into(),
+        };
         let of_four = leaves(4, FaultModel::Byzantine);
         assert_eq!(
-            of_four.to_string(),
+            of_four.describe(names),
             "3 sealers, faults tolerated: 0 instead of 4 sealers, faults tolerated: 1"
         );
         assert!(of_four.lowers_tolerance() && !leaves(4, FaultModel::Crash).lowers_tolerance());

@@ -8,7 +8,7 @@ use althing_governance::{Ballot, ChangeRequest, Governance, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
-use crate::permissions::{AGREED_FIELD, EntryError, of_name, resolve};
+use crate::permissions::{EntryError, of_name, resolve};
 
 /// A governance change declared in a Group's `spec.agreed`, with names resolved to nodeIDs and accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,8 +58,8 @@ impl Entry {
 }
 
 /// Why an entry of `spec.agreed` cannot be turned into a change request.
-#[derive(Debug, thiserror::Error)]
-enum Unresolved {
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unresolved {
     #[error("{field}: the nodeID of Node {node} is not known yet")]
     UnknownNode { field: String, node: String },
     #[error("{field}: the governance account of Agency {agency} is not known yet")]
@@ -72,13 +72,13 @@ enum Unresolved {
     ChangeNumber { field: String, found: i64 },
 }
 
-/// Converts `spec.agreed` into change requests. Returns the entries that could be resolved, and a message for each that
+/// Converts `spec.agreed` into change requests. Returns the entries that could be resolved, and an error for each that
 /// could not, for example because a nodeID is not yet known.
 pub fn entries(
     agreed: Option<&Agreed>,
     nodes: &BTreeMap<NodeName, NodeId>,
     accounts: &BTreeMap<AgencyName, Address>,
-) -> (Vec<Entry>, Vec<String>) {
+) -> (Vec<Entry>, Vec<Unresolved>) {
     let Some(agreed) = agreed else {
         return (vec![], vec![]);
     };
@@ -116,7 +116,7 @@ pub fn entries(
     });
     let permissions = agreed.permissions.iter().map(|declared| {
         let permission = of_name(declared.permission);
-        let field = format!("{AGREED_FIELD}[{permission}]");
+        let field = format!("spec.agreed.permissions[{permission}]");
         let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| Unresolved::Grantee {
             field: field.clone(),
             error,
@@ -133,7 +133,7 @@ pub fn entries(
     for entry in members.chain(seats).chain(settings).chain(permissions) {
         match entry {
             Ok(entry) => resolved.push(entry),
-            Err(why) => unresolved.push(why.to_string()),
+            Err(why) => unresolved.push(why),
         }
     }
     (resolved, unresolved)

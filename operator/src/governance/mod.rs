@@ -15,6 +15,7 @@
 //!
 //! - An entry causes a vote only if it has the next change number, or the number of an approved change that has
 //!   expired. Missing and older entries have no effect (spec/safety.md 11).
+//! - Only entries cause votes, so the operator never votes for a key that no manifest names.
 //! - Committee changes and forced changes need manual approval.
 //! - A transaction is planned again until the chain reflects it. This is safe: at the same block it is the identical
 //!   transaction, and at a later block the chain refuses the duplicate.
@@ -32,10 +33,10 @@ mod votes;
 
 pub use act::{Act, Call, RETURNING, by_account, sign_acts};
 pub use approval::{OpenChange, open};
-pub use change::{Change, Stage, change_request_text, value_text};
+pub use change::{Change, Stage};
 pub use effect::{Deployment, Effect, Majority, Tolerance};
-pub use entry::{Entry, entries, requested_entries};
-pub use names::{Names, short};
+pub use entry::{Entry, Unresolved, entries, requested_entries};
+pub use names::{Names, UnverifiedKey, role_text, short};
 pub use version::{AwaitedSealer, awaited_sealers};
 pub use view::{ChainView, ResponseError, best_source, keep_newest};
 pub use votes::{AgencyRequest, VotePlan, Voter, VotingContext, plan_votes};

@@ -1,12 +1,22 @@
-//! Translates the nodeIDs and accounts used on a chain into the names that a namespace's manifests give them.
+//! Translates the nodeIDs and accounts used on a chain into the names that a namespace's manifests give them. All text
+//! that voters see about a governance change gets its names here.
+//!
+//! A key is *verified* if a manifest in the namespace names it. Neither the chain nor gossip adds a manifest, and the
+//! commands that add a partner's Agency require its verification phrase (ADR 0089). A certificate verifies nothing,
+//! because the registrar can issue one for a key of its own under any name.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
-use althing_governance::{ChangeId, Subject};
+use althing_governance::{ChangeId, ChangeRequest, Governance, Role, Subject, Value};
+use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, NodeId};
+use serde::{Serialize, Serializer};
 
 use crate::name::{AgencyName, NodeName};
 
+/// The maximum number of a permission's entries that a message lists. Longer lists are shown as a count.
+const ENTRIES_SHOWN: usize = 8;
 /// The number of characters of a change id, including `0x`, shown in messages and tables.
 const ID_LETTERS: usize = 14;
 
@@ -18,28 +28,201 @@ pub struct Names<'a> {
     pub accounts: &'a BTreeMap<AgencyName, Address>,
 }
 
-impl Names<'_> {
+/// A key that a governance change would give a right to, and that no manifest in the namespace names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum UnverifiedKey {
+    /// A node that would become a sealer, or an observer, which reads all data of the group.
+    Node(NodeId),
+    /// An account that would get a committee seat, or more weight.
+    Seat(Address),
+    /// A new entry of a permission.
+    Grantee(Permission, Grantee),
+    /// An account that would get a right that manifests cannot declare, such as the operator role.
+    Account(Address),
+}
+
+impl fmt::Display for UnverifiedKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Node(id) => write!(f, "node {id}"),
+            Self::Seat(account) | Self::Account(account) => write!(f, "account {account}"),
+            Self::Grantee(_, grantee) => write!(f, "{grantee}"),
+        }
+    }
+}
+
+impl Serialize for UnverifiedKey {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'a> Names<'a> {
+    /// Returns the name of the Node with this nodeID, or `None` if no manifest names it.
+    pub fn node_name(&self, id: &NodeId) -> Option<&'a NodeName> {
+        self.nodes
+            .iter()
+            .find_map(|(name, known)| (known == id).then_some(name))
+    }
+
+    /// Returns the name of the Agency with this governance account, or `None` if no manifest names it.
+    pub fn agency_name(&self, account: &Address) -> Option<&'a AgencyName> {
+        self.accounts
+            .iter()
+            .find_map(|(name, known)| (known == account).then_some(name))
+    }
+
     /// Returns a display name for the subject of a vote. Nodes and agencies are shown by name if known, and otherwise
     /// by nodeID or account. Settings are shown by key.
     pub fn subject(&self, subject: &Subject) -> String {
         match subject {
-            Subject::Node(id) => {
-                let known = self.nodes.iter().find(|(_, known)| *known == id);
-                known.map_or_else(|| id.to_string(), |(name, _)| name.to_string())
-            }
+            Subject::Node(id) => self.node_name(id).map_or_else(|| id.to_string(), ToString::to_string),
             Subject::Seat(account) => self.agency(account),
             Subject::Threshold => "threshold".to_owned(),
             Subject::Config(key) => key.clone(),
-            Subject::Operator(account) => format!("operator {account}"),
-            Subject::Account(account) => format!("frozen {account}"),
+            Subject::Operator(account) => format!("operator {}", self.agency(account)),
+            Subject::Account(account) => format!("frozen {}", self.agency(account)),
             Subject::Permission(permission) => format!("permission {permission}"),
         }
     }
 
     /// Returns the name of the Agency that owns `account`, or the address itself if none is known.
     pub fn agency(&self, account: &Address) -> String {
-        let known = self.accounts.iter().find(|(_, known)| *known == account);
-        known.map_or_else(|| account.to_string(), |(name, _)| name.to_string())
+        self.agency_name(account)
+            .map_or_else(|| account.to_string(), ToString::to_string)
+    }
+
+    /// Returns a permission's entry as a manifest writes it, such as `agency/bank-c`.
+    pub fn manifest_entry(&self, grantee: &Grantee) -> String {
+        match (grantee, self.agency_of(grantee)) {
+            (Grantee::Agency(_) | Grantee::Administrator(_), Some(agency)) => format!("agency/{agency}"),
+            (Grantee::Certificate { name, .. }, Some(agency)) => format!("certificate/{agency}/{name}"),
+            _ => grantee.to_string(),
+        }
+    }
+
+    /// Describes a permission's entry for voters. Unlike [`Self::manifest_entry`], it also names the agency whose
+    /// governance account is listed as a plain account.
+    pub fn grantee(&self, grantee: &Grantee) -> String {
+        match (grantee, self.agency_of(grantee)) {
+            (Grantee::Account(_) | Grantee::Factory(_), Some(agency)) => format!("{grantee} ({agency})"),
+            _ => self.manifest_entry(grantee),
+        }
+    }
+
+    fn agency_of(&self, grantee: &Grantee) -> Option<&'a AgencyName> {
+        self.agency_name(account_of(grantee)?)
+    }
+
+    /// Lists all entries of a permission, separated by commas. An empty list is `nobody`.
+    pub fn grantees(&self, grantees: &Grantees) -> String {
+        let mut entries: Vec<_> = grantees.entries().iter().map(|entry| self.grantee(entry)).collect();
+        entries.sort();
+        if entries.is_empty() {
+            grantees.to_string()
+        } else {
+            entries.join(",")
+        }
+    }
+
+    /// Formats a governance value in the spelling of manifests. A long permission list is shown as a count.
+    pub fn value(&self, value: &Value) -> String {
+        match value {
+            Value::Role(role) => role_text(*role).to_owned(),
+            Value::Number(number) => number.to_string(),
+            Value::Text(text) => text.clone(),
+            Value::Flag(true) => "Yes".to_owned(),
+            Value::Flag(false) => "No".to_owned(),
+            Value::Grantees(grantees) => match grantees.entries().len() {
+                0..=ENTRIES_SHOWN => self.grantees(grantees),
+                count => format!("{count} entries"),
+            },
+        }
+    }
+
+    /// Describes a requested change in a sentence, such as "node-1 is to be Sealer".
+    pub fn request(&self, request: &ChangeRequest) -> String {
+        let subject = self.subject(&request.subject());
+        match request {
+            ChangeRequest::Weight(_, 0) => format!("{subject} is to lose its seat"),
+            ChangeRequest::Weight(_, weight) => format!("{subject} is to have a seat of weight {weight}"),
+            _ => format!("{subject} is to be {}", self.value(&request.to())),
+        }
+    }
+
+    /// Returns the keys to which `request` would give a right that they lack in `state`, and that no manifest names.
+    /// Taking a right away needs no verification.
+    ///
+    /// `declared` holds the changes in the Group's `spec.agreed`. An account that one of their permissions lists counts
+    /// as named, except for a committee seat, which needs an Agency.
+    pub fn unverified(
+        &self,
+        state: &Governance,
+        request: &ChangeRequest,
+        declared: &[ChangeRequest],
+    ) -> Vec<UnverifiedKey> {
+        let is_named = |account: &Address| {
+            self.agency_name(account).is_some() || declared.iter().any(|change| lists(change, account))
+        };
+        let key = match request {
+            ChangeRequest::Role(node, to) => {
+                // Compare with the role that was last decided, because cancelling a pending removal is also a gain.
+                let is_demotion = state.target_value(&request.subject()) == Value::Role(Role::Sealer);
+                let gains = *to != Role::Free && !is_demotion;
+                (gains && self.node_name(node).is_none()).then_some(UnverifiedKey::Node(*node))
+            }
+            ChangeRequest::Weight(account, weight) => {
+                let gains = *weight > state.seats().get(account).copied().unwrap_or_default();
+                (gains && self.agency_name(account).is_none()).then_some(UnverifiedKey::Seat(*account))
+            }
+            ChangeRequest::Permission(permission, grantees) => {
+                let added = grantees
+                    .entries()
+                    .difference(state.permissions().get(*permission).entries());
+                let unnamed = added.filter(|entry| account_of(entry).is_some_and(|account| !is_named(account)));
+                return unnamed
+                    .map(|entry| UnverifiedKey::Grantee(*permission, entry.clone()))
+                    .collect();
+            }
+            ChangeRequest::Operator(account, is_granted) => {
+                (*is_granted && !is_named(account)).then_some(UnverifiedKey::Account(*account))
+            }
+            // Unfreezing only restores the rights that an account had.
+            ChangeRequest::Frozen(..) | ChangeRequest::Threshold(_) | ChangeRequest::Config(..) => None,
+        };
+        key.into_iter().collect()
+    }
+}
+
+/// Returns the account that identifies a permission's entry, or `None` for `everybody`.
+const fn account_of(grantee: &Grantee) -> Option<&Address> {
+    match grantee {
+        Grantee::Everybody => None,
+        Grantee::Agency(account)
+        | Grantee::Certificate { agency: account, .. }
+        | Grantee::Account(account)
+        | Grantee::Administrator(account)
+        | Grantee::Factory(account) => Some(account),
+    }
+}
+
+/// Returns whether `change` sets a permission that has an entry for `account`.
+fn lists(change: &ChangeRequest, account: &Address) -> bool {
+    let ChangeRequest::Permission(_, grantees) = change else {
+        return false;
+    };
+    grantees
+        .entries()
+        .iter()
+        .any(|entry| account_of(entry) == Some(account))
+}
+
+/// Returns a node's role as manifests spell it.
+pub const fn role_text(role: Role) -> &'static str {
+    match role {
+        Role::Sealer => "Sealer",
+        Role::Observer => "Observer",
+        Role::Free => "Free",
     }
 }
 

@@ -13,7 +13,7 @@ use althing_governance::{
 use althing_types::Address;
 
 use super::change::status_text;
-use super::{Act, Call, ChainView, Change, Entry, Names, Stage, awaited_sealers, short, value_text};
+use super::{Act, Call, ChainView, Change, Entry, Names, Stage, awaited_sealers, short};
 use crate::name::{AgencyName, GroupName};
 use crate::status::abridge_list;
 use crate::transaction::ChainTarget;
@@ -64,6 +64,8 @@ pub struct VotePlan {
     pub changes: Vec<Change>,
     /// A message for each difference between the manifest and the chain, saying what the change is waiting for.
     pub differences: Vec<String>,
+    /// Whether one of the differences concerns a read, send or deploy permission.
+    pub permission_differs: bool,
 }
 
 /// Compares the declared changes with the chain's state. Returns the transactions that local agencies should send, and
@@ -76,6 +78,7 @@ pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
         acts: vec![],
         changes: BTreeMap::new(),
         differences: vec![],
+        permission_differs: false,
     };
     comparison.record_open_changes();
     for entry in context.entries {
@@ -89,6 +92,7 @@ pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
         acts: comparison.acts,
         changes: comparison.changes.into_values().collect(),
         differences: comparison.differences,
+        permission_differs: comparison.permission_differs,
     }
 }
 
@@ -100,6 +104,7 @@ struct Comparison<'a> {
     acts: Vec<Act>,
     changes: BTreeMap<ChangeId, Change>,
     differences: Vec<String>,
+    permission_differs: bool,
 }
 
 impl Comparison<'_> {
@@ -110,6 +115,7 @@ impl Comparison<'_> {
     /// Records every change that is open on the chain, regardless of its proposer.
     fn record_open_changes(&mut self) {
         let state = self.state();
+        let declared: Vec<_> = self.context.entries.iter().map(|it| it.request.clone()).collect();
         let mut open = BTreeMap::new();
         for (subject, votes) in state.votes() {
             for vote in votes.values() {
@@ -119,7 +125,11 @@ impl Comparison<'_> {
                 let id = state.id_of(&state.change(&request, vote.force));
                 let awaited = self.awaited(&request);
                 let stage = awaited.as_ref().map_or(Stage::Voting, |_| Stage::Approved);
-                open.insert(id, self.change(id, &request, vote.force, stage, awaited));
+                let unverified = self.context.names.unverified(state, &request, &declared);
+                let warning = unverified.first().map(|key| {
+                    format!("unverified: no manifest here names {key}; the command approvals says how to verify it")
+                });
+                open.insert(id, self.change(id, &request, vote.force, stage, awaited.or(warning)));
             }
         }
         for pending in state.pending(self.chain.now) {
@@ -159,8 +169,8 @@ impl Comparison<'_> {
         let to = request.to();
         Change {
             id: id.to_string(),
-            from: status_text(&self.state().value(&subject)),
-            to: status_text(&to),
+            from: status_text(self.context.names, &self.state().value(&subject)),
+            to: status_text(self.context.names, &to),
             votes: self.state().tally(&subject, &to, force).0,
             needed: self.state().required_weight(),
             subject: self.context.names.subject(&subject),
@@ -355,7 +365,7 @@ impl Comparison<'_> {
             group: self.context.group.clone(),
             chain: self.context.chain,
             agency: voter.agency.clone(),
-            subject: self.context.names.subject(subject),
+            subject: call.subject_text(subject, self.context.names),
             call,
         });
         Ok(outcome)
@@ -368,15 +378,16 @@ impl Comparison<'_> {
         let text = format!(
             "{}: {} on the chain, {} declared; {why}",
             entry.field,
-            describe(&state),
-            describe(&to)
+            describe(self.context.names, &state),
+            describe(self.context.names, &to)
         );
         self.differences.push(text);
+        self.permission_differs |= matches!(subject, Subject::Permission(_));
     }
 }
 
-fn describe(value: &Value) -> String {
-    match value_text(value) {
+fn describe(names: Names<'_>, value: &Value) -> String {
+    match names.value(value) {
         empty if empty.is_empty() => "unset".to_owned(),
         text => text,
     }

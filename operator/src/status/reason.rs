@@ -62,6 +62,8 @@ pub enum Reason {
     InSync,
     /// The chain differs from the manifest, because a declared change is waiting for votes or another precondition.
     ChainDiffers,
+    /// The chain differs from the manifest, and the differences include a read, send or deploy permission.
+    PermissionDiffers,
     /// The chain was restarted after a lost quorum, but `spec.recovery` neither is nor refers to the document that
     /// authorised this.
     RecoveryMissing,
@@ -187,6 +189,7 @@ impl Reason {
             Self::NotInSync => "NotInSync",
             Self::InSync => "InSync",
             Self::ChainDiffers => "ChainDiffers",
+            Self::PermissionDiffers => "PermissionDiffers",
             Self::RecoveryMissing => "RecoveryMissing",
             Self::RevocationWaits => "RevocationWaits",
             Self::RolloverWaits => "RolloverWaits",

@@ -62,7 +62,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition.
-const REASONS: [Reason; 62] = [
+const REASONS: [Reason; 63] = [
     Reason::UpgradeStopped,
     Reason::Forked,
     Reason::ConsensusStalled,
@@ -121,6 +121,7 @@ const REASONS: [Reason; 62] = [
     Reason::NameTaken,
     Reason::ApplyRefused,
     Reason::ChainDiffers,
+    Reason::PermissionDiffers,
     Reason::RecoveryMissing,
     Reason::RevocationWaits,
     Reason::RolloverWaits,
@@ -192,7 +193,7 @@ fn of(reason: Reason) -> Advice {
             "bring back the members that are not connected, or retire this node if it is revoked; a node that is behind catches up; for a sealer that abstains, follow its message",
             Operator,
         ),
-        Reason::ChainDiffers => (
+        Reason::ChainDiffers | Reason::PermissionDiffers => (
             "cast a vote of yours that is missing (kubectl althing vote), or wait for the other votes and for the precondition of the next step; a change number that is stale or too early has to be corrected",
             OtherAgencies,
         ),

@@ -69,7 +69,9 @@ fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Co
         is_read && changes.any(|it| !it.id.is_empty()) && status.approvals.iter().all(|it| it.group != *name)
     };
     match &recorded.object {
-        ObjectRef::Group(name) if condition.reason == Reason::ChainDiffers => is_decided(name),
+        ObjectRef::Group(name) if matches!(condition.reason, Reason::ChainDiffers | Reason::PermissionDiffers) => {
+            is_decided(name)
+        }
         // A bridge's agents have just been queried, and their reports supersede all but these reasons.
         ObjectRef::Bridge(_) => !matches!(
             condition.reason,

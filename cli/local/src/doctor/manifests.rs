@@ -6,7 +6,6 @@
 
 use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_cli::status::{Gap, NamespaceStatus};
-use althing_operator::permissions::AGREED_FIELD;
 use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 
 pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
@@ -80,7 +79,7 @@ pub(super) fn unreadable(status: &NamespaceStatus) -> Option<Finding> {
 /// The user might otherwise believe that access has been restricted or granted.
 fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
     let found = status.condition(ConditionType::InSync)?;
-    (found.reason == Reason::ChainDiffers && found.message.contains(AGREED_FIELD)).then(|| {
+    (found.reason == Reason::PermissionDiffers).then(|| {
         Finding::warning(
             Subject::Object(status.object.clone()),
             Symptom::PermissionNotInForce,
@@ -99,15 +98,14 @@ mod tests {
 
     #[test]
     fn permission_that_is_not_in_force_is_a_warning() {
-        for (field, is_found) in [("permissions[send]", true), ("members[node-4]", false)] {
+        for (reason, is_found) in [(Reason::PermissionDiffers, true), (Reason::ChainDiffers, false)] {
             let mut status: ObjectStatus =
                 serde_json::from_value(json!({"object": {"group": "group-1"}, "conditions": [], "facts": {}})).unwrap();
-            let text = format!("spec.agreed.{field}: it is not known yet");
             let found = ConditionUpdate::new(
                 ConditionType::InSync,
                 ConditionStatus::False,
-                Reason::ChainDiffers,
-                text,
+                reason,
+                "it is not known yet",
             );
             status.conditions = conditions(&[found], &[], None, jiff::Timestamp::UNIX_EPOCH);
             assert_eq!(missing_permission(&status).is_some(), is_found);

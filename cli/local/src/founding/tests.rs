@@ -4,7 +4,7 @@ use std::fs;
 
 use althing_cli::backend::Backend as _;
 use althing_cli::founding::letter::Letter;
-use althing_cli::founding::phrase::Phrase;
+use althing_cli::phrase::Phrase;
 use althing_cli::yaml_text::to_yaml;
 use serde_json::{Value, json};
 
@@ -37,6 +37,10 @@ fn admit(applicant: &Company) -> String {
         "admit FILE --phrase '{}'",
         applicant.read("git/application-phrase.txt").trim()
     )
+}
+
+fn accept(registrar: &Company) -> String {
+    format!("accept FILE {}", registrar.phrase())
 }
 
 /// With the phrase that the applicant would have for this invitation.
@@ -246,10 +250,10 @@ async fn group_starts_only_on_equal_signed_genesis_hashes() {
     let unsigned = forged(&welcome, |it| {
         it["objects"][0]["spec"]["external"]["genesis"] = json!([])
     });
-    it.b.refuses("accept FILE", &unsigned, "has not signed the genesis")
+    it.b.refuses(&accept(&it.a), &unsigned, "has not signed the genesis")
         .await;
     assert!(it.a.has_started() && !it.b.has_started());
-    it.b.runs("accept FILE", &welcome).await;
+    it.b.runs(&accept(&it.a), &welcome).await;
     assert!(it.b.has_started());
 }
 
@@ -284,7 +288,7 @@ async fn replays_are_refused() {
     let welcome = it.finish().await;
     let (second, application) = applicant(&it.invitation, "").await;
     it.a.refuses(&admit(&second), &application, "has been used").await;
-    second.refuses("accept FILE", &welcome, "another key").await;
+    second.refuses(&accept(&it.a), &welcome, "another key").await;
     it.b.refuses("join FILE", &it.invitation, "has been used").await;
     let (other, _) = registrar("").await;
     other
@@ -322,8 +326,14 @@ async fn bad_files_are_refused_and_change_nothing() {
         .await;
     a.refuses("join FILE", &it.invitation, "is for agency-b").await;
     a.refuses(&admit(b), &it.invitation, "the order is").await;
-    a.refuses("admit FILE --phrase 123", &it.application, "30 digits").await;
-    b.refuses("accept FILE", &it.application, "the order is").await;
+    a.refuses("admit FILE --phrase 123", &it.application, "35 digits").await;
+    a.refuses(
+        &format!("admit FILE --phrase {:035}", 1),
+        &it.application,
+        "typing error",
+    )
+    .await;
+    b.refuses(&accept(a), &it.application, "the order is").await;
     b.refuses("invite agency-c", "", "only the registrar").await;
     a.refuses("invite agency-c", "", "Admit agency-b first").await;
     a.refuses("init other", "", "already").await;
@@ -337,8 +347,8 @@ async fn bad_files_are_refused_and_change_nothing() {
     a.refuses(&admit_for(b, &expired), &late, "expired").await;
     let application = b.runs("join FILE", &a.runs("invite agency-b", "").await).await;
     let welcome = a.runs(&admit(b), &application).await;
-    new.refuses("accept FILE", &welcome, "begin with").await;
-    a.refuses("accept FILE", &welcome, "is for agency-b").await;
+    new.refuses(&accept(a), &welcome, "begin with").await;
+    a.refuses(&accept(a), &welcome, "is for agency-b").await;
 }
 
 #[tokio::test]
@@ -403,12 +413,34 @@ async fn commands_can_be_repeated_and_keep_edits() {
     let application = b.runs("join FILE --no-apply", &invitation).await;
     assert_eq!(b.runs("join FILE", &invitation).await, application);
     let welcome = a.runs(&admit(&b), &application).await;
-    b.runs("accept FILE", &welcome).await;
+    b.runs(&accept(&a), &welcome).await;
 
     let before = [a.files(), b.files()];
     assert_eq!(a.runs(&admit(&b), &application).await, welcome);
-    b.runs("accept FILE", &welcome).await;
+    b.runs(&accept(&a), &welcome).await;
     assert_eq!([a.files(), b.files()], before);
     assert!(a.read("git/consortium.yaml").contains("# ours") && a.read("git/group-1.yaml").contains("# for proofs"));
     assert!(b.read("git/agency.yaml").contains("# by hand") && b.read("git/group-1.yaml").contains("MPT"));
+}
+
+#[tokio::test]
+async fn accept_requires_the_phrase_of_every_member() {
+    let it = Founding::new("").await;
+    it.finish().await;
+    let (c, application) = applicant(&it.a.runs("invite agency-c", "").await, "").await;
+    let welcome = it.a.runs(&admit(&c), &application).await;
+    c.refuses("accept FILE", &welcome, "--phrase").await;
+    c.refuses(&accept(&it.a), &welcome, "PHRASE OF agency-b").await;
+    c.refuses(&accept(&it.b), &welcome, "PHRASE OF agency-a").await;
+}
+
+#[tokio::test]
+async fn approve_without_a_phrase_refuses_another_key_under_a_known_name() {
+    let it = Founding::new("").await;
+    it.finish().await;
+    let (_, application) = applicant(&it.a.runs("invite agency-c", "").await, "").await;
+    fs::write(it.b.path("git/c.yaml"), to_yaml(&objects(&application)[0]).unwrap()).unwrap();
+    // The registrar certifies a key of its own under C's name.
+    it.third("").await;
+    it.b.refuses("approve agency-c --no-apply", "", "new to you").await;
 }

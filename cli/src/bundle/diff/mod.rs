@@ -157,7 +157,7 @@ impl Change {
         }
     }
 
-    fn refuse(&mut self, refusals: Vec<String>) {
+    pub(super) fn refuse(&mut self, refusals: Vec<String>) {
         if !refusals.is_empty() {
             self.outcome = Outcome::Refused;
             self.refusals.extend(refusals);

@@ -40,7 +40,8 @@ impl Admissions<'_> {
         ];
         let entries = entries
             .into_iter()
-            .filter(|entry| self.grantees.entries().contains(entry));
+            .filter(|entry| self.grantees.entries().contains(entry))
+            .map(|entry| self.names.manifest_entry(&entry));
         let by_entries =
             entries.map(|entry| format!("by the entry {entry} (vote: revokePermission {permission} {entry})"));
         let lists = self.lists.iter().filter(|(_, list)| list.contains(&account));

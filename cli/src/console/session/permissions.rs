@@ -103,7 +103,7 @@ impl Session {
         if is_grant {
             notes.extend(unknown_readers(entries, self.names().accounts).filter(|_| permission == Permission::Read));
         } else {
-            let absent = given.difference(before);
+            let absent = given.difference(before).map(|entry| self.names().manifest_entry(entry));
             notes.extend(absent.map(|entry| format!("{entry} is no entry of {permission} (see listPermissions)")));
             let accounts = given.iter().filter_map(|entry| match entry {
                 Grantee::Account(account) | Grantee::Administrator(account) => Some(*account),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::ChangeRequest;
-use althing_operator::governance::{ChainView, Effect, change_request_text, rpc, value_text};
+use althing_operator::governance::{ChainView, Effect, UnverifiedKey, rpc};
 use althing_operator::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow};
@@ -44,36 +44,48 @@ impl Session {
         self.check_membership(&node, function, arguments).await?;
         self.result_code(&node, command, &call, trial.returned())?;
         let request = function.change_request(arguments);
-        let replaced = self.replaced_vote(&node, request.as_ref(), signer.address).await;
+        let warnings = self.vote_warnings(&node, request.as_ref(), signer.address).await;
         let outcome = self
             .transact(&node, call.to.into(), call.input.clone(), &signer)
             .await?;
         let hash = outcome.hash.unwrap_or_default().to_string();
         let code = self.result_code(&node, command, &call, outcome.returned())?;
         let mut reply = self.sent(&node, command, hash, code, request.as_ref()).await?;
-        reply.note = reply.note.or(replaced);
+        reply.note = reply
+            .note
+            .into_iter()
+            .chain(warnings)
+            .reduce(|first, second| format!("{first}; {second}"));
         Ok(reply)
     }
 
-    /// Returns a warning if this vote replaces an earlier vote by `account` for a different value. An account has only
-    /// one vote on each subject, such as a node's role.
-    async fn replaced_vote(
+    /// Returns the warnings about a vote by `account`: that it gives a role or a seat to an unverified key, and that it
+    /// replaces an earlier vote on the same subject. Unlike `vote`, the console accepts an unverified key, because the
+    /// user has typed it.
+    async fn vote_warnings(
         &self,
         node: &RunningNode,
         request: Option<&ChangeRequest>,
         account: Address,
-    ) -> Option<String> {
-        let (request, subject) = request.map(|request| (request, request.subject()))?;
-        let view = self.chain_view(node).await.ok()?;
-        let earlier = view
+    ) -> Vec<String> {
+        let Some(request) = request else { return vec![] };
+        let Ok(view) = self.chain_view(node).await else {
+            return vec![];
+        };
+        let names = self.names();
+        let unverified = names
+            .unverified(&view.governance, request, &[])
+            .into_iter()
+            .filter(|key| matches!(key, UnverifiedKey::Node(_) | UnverifiedKey::Seat(_)))
+            .map(|key| format!("you voted for an unverified key: no manifest here names {key}"));
+        let subject = request.subject();
+        let replaced = view
             .governance
             .vote_of(&subject, &account)
-            .filter(|vote| vote.to != request.to())?;
-        let earlier = change_request_text(
-            &self.names().subject(&subject),
-            &ChangeRequest::of(&subject, &earlier.to)?,
-        );
-        Some(format!("this replaces your earlier vote that {earlier}"))
+            .filter(|vote| vote.to != request.to())
+            .and_then(|vote| ChangeRequest::of(&subject, &vote.to))
+            .map(|earlier| format!("this replaces your earlier vote that {}", names.request(&earlier)));
+        unverified.chain(replaced).collect()
     }
 
     /// Builds the reply for a successful system contract transaction that returned `code`. If the transaction was a
@@ -231,8 +243,8 @@ impl Session {
             | ChangeRequest::Frozen(..) => "",
         };
         Tally {
-            what: change_request_text(&names.subject(&subject), request),
-            effect: Effect::of(governance, request).to_string(),
+            what: names.request(request),
+            effect: Effect::of(governance, request).describe(names),
             votes,
             needed: governance.required_weight(),
             voted: named(voted),
@@ -251,7 +263,7 @@ impl Session {
         match request {
             ChangeRequest::Role(..) => Some(format!(
                 "passed: {name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when",
-                value_text(&request.to())
+                self.names().value(&request.to())
             )),
             ChangeRequest::Config(..) => Some(format!("passed: {name} holds from the next block")),
             ChangeRequest::Weight(..)

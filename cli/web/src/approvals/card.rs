@@ -1,7 +1,9 @@
 //! Renders the cards that describe a pending governance change: its consequences, the votes so far and its identifiers.
 
 use althing_cli::status::Gap;
+use althing_cli::vote::Verification;
 use althing_governance::{VOTE_MS, Vote};
+use althing_operator::governance::UnverifiedKey;
 use althing_types::Address;
 use jiff::Timestamp;
 use maud::{Markup, html};
@@ -27,12 +29,44 @@ pub(super) fn card(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Markup {
     let seats = seats(cx, open, has_buttons);
     let body = html! {
         p.muted { (origin(cx, open)) }
+        @if !approval.unverified.is_empty() { (unverified(cx, &approval.unverified)) }
         (open.consequences.render(cx))
         (blockers(cx, open))
         @if !seats.is_empty() { (seats) }
     };
     let title = html! { a.plain href=(open.href()) { (open.title) } };
     ui::card_with(&format!("change-{}", approval.id), title, aside, body)
+}
+
+/// Renders the notice that a change is for unverified keys, with the ways to verify them.
+fn unverified(cx: &Context, keys: &[UnverifiedKey]) -> Markup {
+    let instruction = |way: Verification| match (cx.language, way) {
+        (words::Language::English, _) => way.instruction(),
+        (_, Verification::Approve) => "如属于新机构，请让对方通过电话读出校验码，然后运行：",
+        (_, Verification::Import) => "如属于某个机构，请取得其导出的文件，让对方通过电话读出校验码，然后运行：",
+        (_, Verification::DeclareNode) => "如是已知机构的新节点，请应用同名的 Node 清单，内容为：",
+        (_, Verification::DeclarePermission(_)) => {
+            "如是普通账户，请向其所有者索取地址，并写入群组的 spec.agreed.permissions："
+        }
+        (_, Verification::Console) => "请向其所有者索取地址，并在控制台的相应投票命令中输入：",
+    };
+    let body = html! {
+        p { (t!(cx, "No manifest here names the following, so it could belong to anybody:", "本命名空间的清单均未提及以下密钥，它可能属于任何人：")) }
+        (ui::listing(cx, &keys.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")))
+        @for way in Verification::of(keys) {
+            p { (instruction(way)) }
+            (ui::command(cx, &way.template(cx.status.platform)))
+        }
+    };
+    ui::callout(
+        Tone::Bad,
+        t!(
+            cx,
+            "Unverified key: you cannot approve this change",
+            "密钥未经验证：无法批准该变更"
+        ),
+        body,
+    )
 }
 
 fn origin(cx: &Context, open: &Open<'_>) -> String {

@@ -8,6 +8,8 @@
 
 mod card;
 mod offer;
+#[cfg(test)]
+mod tests;
 mod vote;
 
 use althing_cli::status::{Approval, GroupState};

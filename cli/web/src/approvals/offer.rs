@@ -27,10 +27,11 @@ pub(super) struct Offer<'a> {
 }
 
 /// The reason why a local agency cannot vote although it is on the governance committee: the user may not read its key,
-/// the group is stalled, or the chain would reject the vote.
+/// the group is stalled, the change is for an unverified key, or the chain would reject the vote.
 pub(super) enum VoteBlocker {
     NoRight,
     NoQuorum,
+    Unverified,
     Refused(GovernanceRefusal),
 }
 
@@ -70,6 +71,9 @@ impl<'a> Open<'a> {
             };
             consequences.say(Tone::Info, text);
         }
+        if !approval.unverified.is_empty() {
+            consequences.remove_reassurances();
+        }
         let title = change::title_of(cx, approval);
         Some(Self {
             approval,
@@ -89,6 +93,9 @@ impl<'a> Open<'a> {
     }
 
     pub(super) fn blocker(&self, cx: &Context, offer: &Offer<'_>) -> Option<VoteBlocker> {
+        if !offer.is_withdrawal && !self.approval.unverified.is_empty() {
+            return Some(VoteBlocker::Unverified);
+        }
         if !cx
             .status
             .agencies

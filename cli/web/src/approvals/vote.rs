@@ -113,7 +113,7 @@ fn is_voted_by_manifest(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> boo
 }
 
 /// Handles a posted confirmation form by casting or withdrawing the vote that the URL names. Sends nothing and responds
-/// with 409 if the form is outdated or the typed confirmation is wrong.
+/// with 409 if the form is outdated, the change is for an unverified key, or the typed confirmation is wrong.
 pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyhow::Result<Answer> {
     let ["approvals", id] = cx.path()[..] else {
         return Ok(Answer::NotFound);
@@ -144,6 +144,13 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
         return refuse(outdated);
     };
     let offer = open.offer_asked_for(cx);
+    if offer.is_none() && !open.approval.unverified.is_empty() {
+        return refuse(t!(
+            cx,
+            "This change is for an unverified key. Verify it first, as described below.",
+            "该变更涉及未经验证的密钥。请先按下方说明进行验证。"
+        ));
+    }
     let Some(offer) = offer.filter(|it| form.get("footing") == Some(&open.footing(cx, it))) else {
         return refuse(outdated);
     };

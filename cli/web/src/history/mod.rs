@@ -139,7 +139,7 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
 fn describe(cx: &Context, excerpt: &Excerpt, event: &GovernanceEvent) -> (Tone, String, Markup) {
     let named = |id: &ChangeId| match excerpt.requests.get(id) {
         Some(request @ ChangeRequest::Permission(_, entries)) => {
-            html! { (change::title(cx, request)) br; code.muted { (entries.to_string()) } }
+            html! { (change::title(cx, request)) br; code.muted { (cx.status.index.names().grantees(entries)) } }
         }
         Some(request) => html! { (change::title(cx, request)) },
         None => html! { (t!(cx, "Change ", "变更 ")) (ui::hash(cx, &id.to_string(), None, None)) },
@@ -210,6 +210,10 @@ fn withdrawn(cx: &Context, subject: &str) -> Markup {
             .parse()
             .ok()
             .map(|it| t!(cx, "The seat of {it}", "{it} 的席位", it = change::account(cx, &it))),
+        Some((kind @ ("operator" | "account"), it)) => it
+            .parse()
+            .ok()
+            .map(|it| format!("{kind} {}", cx.status.index.names().agency(&it))),
         _ => None,
     };
     html! { @if let Some(text) = text { (text) } @else { code { (subject) } } }

@@ -20,6 +20,11 @@ use crate::page;
 
 /// Agencies of ten nodes. Three groups have 40 sealers each, and the other nodes observe. Every 47th node is stopped.
 pub(crate) fn consortium(size: usize) -> NamespaceStatus {
+    NamespaceStatus::of(&observation(size))
+}
+
+/// The observation from which [`consortium`] is built.
+pub(crate) fn observation(size: usize) -> Observation {
     let id = |node: usize| format!("{node:0128x}").parse::<NodeId>().unwrap();
     let name = |node| NodeName::new(format!("node-{node:03}")).unwrap();
     let group = |node: usize| GroupId::try_from((node * 3 / size + 1) as u32).unwrap();
@@ -69,7 +74,7 @@ pub(crate) fn consortium(size: usize) -> NamespaceStatus {
         protocol: Some(ConsensusKind::Pbft),
         genesis: None,
     };
-    NamespaceStatus::of(&Observation {
+    Observation {
         platform: Platform::Machine,
         edition: Cryptography::Standard,
         index: NamespaceIndex {
@@ -92,7 +97,7 @@ pub(crate) fn consortium(size: usize) -> NamespaceStatus {
         signers: BTreeSet::new(),
         gaps: vec![],
         chains: BTreeMap::new(),
-    })
+    }
 }
 
 #[test]

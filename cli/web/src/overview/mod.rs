@@ -207,6 +207,9 @@ fn approval(cx: &Context, it: &Approval) -> Markup {
                 (ui::name(it.group.as_str()))
                 span.row { (ui::meter(Tone::Info, it.votes, it.needed)) (t!(cx, "{votes} of {needed} votes", "{votes} / {needed} 票", votes = it.votes, needed = it.needed)) }
             }
+            @if !it.unverified.is_empty() {
+                div { (ui::badge(Tone::Bad, t!(cx, "Unverified key", "密钥未经验证"))) }
+            }
             @if it.effect.as_ref().is_some_and(Effect::lowers_tolerance) {
                 div { (ui::badge(Tone::Warning, t!(cx, "Fewer sealers may fail afterwards", "此后可容忍的故障节点减少"))) }
             }

@@ -4,7 +4,7 @@
 use althing_cli::status::Platform;
 
 /// The commands of `althing` that pages offer and that take `-n`. Others, such as `up`, act on the whole state directory.
-const NAMESPACED: [&str; 6] = ["approvals", "bridge", "console", "logs", "recover", "vote"];
+const NAMESPACED: [&str; 7] = ["approvals", "approve", "bridge", "console", "logs", "recover", "vote"];
 
 /// Inserts the options in `selectors` and, where it applies, `-n namespace` into an `althing` or `kubectl` command
 /// line. Commands of other programs are unchanged.

@@ -34,7 +34,8 @@ pub(crate) async fn founded(case: &Case) -> anyhow::Result<Vec<Home>> {
     types(&b, &["join", &invitation, "--nodes=node-3", "--out", &application]).await?;
     let phrase = std::fs::read_to_string(b.folder().join("application-phrase.txt"))?;
     types(&a, &["admit", &application, "--phrase", &phrase, "--out", &welcome]).await?;
-    types(&b, &["accept", &welcome]).await?;
+    let phrase = std::fs::read_to_string(a.folder().join("phrase.txt"))?;
+    types(&b, &["accept", &welcome, "--phrase", &phrase]).await?;
     a.is_ready("Group", &["group-1"]).await?;
     Ok(vec![a, b])
 }

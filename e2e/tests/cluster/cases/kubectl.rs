@@ -136,9 +136,13 @@ async fn a_bundle_is_accepted_elsewhere(case: &Case, plugin: &Plugin) -> anyhow:
     ensure!(inspected.out.contains(&hash), "no {hash} in\n{}", inspected.out);
     let theirs = case.within(&case.another_namespace("theirs").await?);
     let reader = Plugin::new(&theirs)?;
-    a_reader_without_the_chain_or_a_part_refuses(case, &theirs, &reader, &file).await?;
+    let report = plugin.run(&["bundle", "inspect", &file, "-o", "json"]).await?;
+    let phrase = althing_e2e::phrase_options(&report.out)?.pop().context("a phrase")?;
+    a_reader_without_the_chain_or_a_part_refuses(case, &theirs, &reader, &file, &phrase).await?;
 
-    let imported = reader.run(&["bundle", "import", &file, "--join", "group-1"]).await?;
+    let imported = reader
+        .run(&["bundle", "import", &file, &phrase, "--join", "group-1"])
+        .await?;
     ensure!(
         imported.code == Some(0) && imported.out.ends_with("4 added: applied\n"),
         "{imported:?}"
@@ -171,8 +175,9 @@ async fn a_reader_without_the_chain_or_a_part_refuses(
     theirs: &Case,
     reader: &Plugin,
     file: &str,
+    phrase: &str,
 ) -> anyhow::Result<()> {
-    let diff = reader.run(&["bundle", "diff", file]).await?;
+    let diff = reader.run(&["bundle", "diff", file, phrase]).await?;
     ensure!(
         diff.code == Some(1)
             && diff
@@ -187,7 +192,7 @@ async fn a_reader_without_the_chain_or_a_part_refuses(
         "spec": {"chainId": chain["spec"]["chainId"], "cryptography": chain["spec"]["cryptography"], "trust": trust},
     });
     theirs.apply(&consortium.to_string()).await?;
-    let diff = reader.run(&["bundle", "diff", file]).await?;
+    let diff = reader.run(&["bundle", "diff", file, phrase]).await?;
     for words in [
         "Agency/agency-a: added",
         "Node/node-0: added",
@@ -200,7 +205,7 @@ async fn a_reader_without_the_chain_or_a_part_refuses(
             "no {words:?} in {diff:?}"
         );
     }
-    let import = reader.run(&["bundle", "import", file]).await?;
+    let import = reader.run(&["bundle", "import", file, phrase]).await?;
     ensure!(
         import.code == Some(1) && import.out.contains("nothing was applied"),
         "{import:?}"

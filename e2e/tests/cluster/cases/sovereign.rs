@@ -195,9 +195,12 @@ impl Home {
         let file = self.inbox.path().join(format!("{from}.yaml"));
         std::fs::write(&file, bundle)?;
         let file = file.to_string_lossy();
+        let inspected = self.plugin.run(&["bundle", "inspect", &file, "-o", "json"]).await?;
+        let phrases = althing_e2e::phrase_options(&inspected.out)?;
+        let phrases: Vec<_> = phrases.iter().map(String::as_str).collect();
         let imported = self
             .plugin
-            .run(&[&["bundle", "import", &file], arguments].concat())
+            .run(&[&["bundle", "import", &file], arguments, phrases.as_slice()].concat())
             .await?;
         ensure!(imported.code == Some(0), "{} imports {from}: {imported:?}", self.agency);
         Ok(())

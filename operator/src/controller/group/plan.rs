@@ -18,7 +18,7 @@ use crate::controller::checkpoint::parse_checkpoint;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::genesis::{self, GenesisDocument, GenesisInputs};
-use crate::governance::{Entry, entries};
+use crate::governance::{Entry, Unresolved, entries};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
 use crate::status::{ObjectRef, Obstacle, Reason};
@@ -37,8 +37,8 @@ pub struct GroupFacts {
     pub difference: Option<Obstacle>,
     /// The entries of `spec.agreed` (the desired on-chain state), with names resolved to nodeIDs and accounts.
     pub entries: Vec<Entry>,
-    /// Messages about entries of `spec.agreed` that cannot be resolved yet.
-    pub lacking: Vec<String>,
+    /// The errors for entries of `spec.agreed` that cannot be resolved yet.
+    pub lacking: Vec<Unresolved>,
     /// Messages about `Free` entries of `spec.agreed.members` that are ignored because their Node was deleted.
     pub gone: Vec<String>,
     /// The reason why nodes must not start the group yet: other agencies have not confirmed the genesis, or disagree

@@ -10,7 +10,7 @@ use super::{StatusContext, voted_out};
 use crate::accounts::key_warning;
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
-use crate::governance::{ChainView, VotePlan};
+use crate::governance::{ChainView, Unresolved, VotePlan};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 use crate::plan::disruption::{GroupSnapshot, NonParticipants, Sealer};
@@ -497,13 +497,16 @@ fn group_in_sync(
         let text = format!("not in sync: {}", down.join(", "));
         return in_sync(ConditionStatus::False, Reason::NotInSync, text);
     }
-    let differences = group
-        .lacking
-        .iter()
-        .chain(vote_plan.into_iter().flat_map(|it| &it.differences));
-    let differences: Vec<_> = differences.map(String::as_str).collect();
+    let mut differences: Vec<_> = group.lacking.iter().map(ToString::to_string).collect();
+    differences.extend(vote_plan.into_iter().flat_map(|it| &it.differences).cloned());
     if !differences.is_empty() {
-        return in_sync(ConditionStatus::False, Reason::ChainDiffers, differences.join("; "));
+        let has_unresolved_permission = group.lacking.iter().any(|it| matches!(it, Unresolved::Grantee { .. }));
+        let reason = if has_unresolved_permission || vote_plan.is_some_and(|it| it.permission_differs) {
+            Reason::PermissionDiffers
+        } else {
+            Reason::ChainDiffers
+        };
+        return in_sync(ConditionStatus::False, reason, differences.join("; "));
     }
     if vote_plan.is_none() && is_not_run(snapshot) {
         return not_run(ConditionType::InSync);

@@ -601,3 +601,37 @@ fn entry_gets_no_vote_when_node_facts_are_unsigned() {
         "{why}"
     );
 }
+
+#[test]
+fn change_for_an_unnamed_key_is_marked_and_gets_no_automatic_vote() {
+    let mut fixture = Fixture::new();
+    let ballot = Ballot {
+        request: ChangeRequest::Role(NodeId::new([7; 64]), Role::Observer),
+        number: 1,
+        force: false,
+    };
+    let proposer = fixture.account("agency-a");
+    fixture
+        .chain
+        .vote(fixture.now, proposer, &ballot, fixture.now.height)
+        .unwrap();
+    fixture.block(&[]);
+    let plan = fixture.plan();
+    let why = status(&plan).facts.changes[0].blocked_by.as_deref().unwrap();
+    assert!(plan.acts.is_empty() && why.starts_with("unverified"), "{why}");
+}
+
+#[test]
+fn declared_permission_names_its_agency_and_has_its_own_reason() {
+    let mut fixture = Fixture::new();
+    let send = |entry: &str| json!({"permissions": [{"permission": "send", "allow": [entry], "change": 1}]});
+    fixture.declare(send("agency/agency-c"));
+    let plan = fixture.plan();
+    let (_, reason, why) = in_sync(&plan);
+    assert_eq!(reason, Reason::PermissionDiffers);
+    for text in [&why, &plan.acts[0].to_string(), &status(&plan).facts.changes[0].to] {
+        assert!(text.contains("agency/agency-c"), "{text}");
+    }
+    fixture.declare(send("agency/unknown"));
+    assert_eq!(in_sync(&fixture.plan()).1, Reason::PermissionDiffers);
+}

@@ -1,0 +1,146 @@
+//! What `approvals` shows about the keys in a change, and which votes `vote` refuses.
+
+use althing_governance::{ChangeRequest, Role};
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Grantees, Permission};
+use serde_json::json;
+
+use super::*;
+use crate::describe_error;
+use crate::status::Observation;
+use crate::testing::proposal::{OWN, PARTNER, propose};
+use crate::testing::status::{id, node, observation};
+
+const STRANGER: Address = Address::repeat_byte(9);
+
+fn proposed(voter: Address, request: ChangeRequest) -> Observation {
+    let sealers = ["a", "b"];
+    let mut seen = observation(
+        sealers
+            .map(|name| node(name, Some(1), &sealers).seeing(&sealers))
+            .into(),
+    );
+    propose(&mut seen, voter, request);
+    seen
+}
+
+fn grant(permission: Permission, grantee: Grantee) -> ChangeRequest {
+    ChangeRequest::Permission(permission, Grantees::new([grantee]).unwrap())
+}
+
+fn listing(seen: &Observation) -> String {
+    render::text(&NamespaceStatus::of(seen), Painter::for_stdout())
+}
+
+/// Returns the description of the local agency's vote or withdrawal, or the reason why it is refused.
+fn vote(seen: &Observation, withdraw: bool) -> Result<String, String> {
+    let status = NamespaceStatus::of(seen);
+    let planned = act(
+        &status,
+        &status.approvals[0],
+        status.index.own.first().unwrap(),
+        withdraw,
+    );
+    planned.map(|it| it.to_string()).map_err(|error| describe_error(&error))
+}
+
+fn certificate(agency: Address) -> Grantee {
+    Grantee::Certificate {
+        agency,
+        name: "app".to_owned(),
+    }
+}
+
+#[test]
+fn right_for_an_unnamed_key_is_refused_with_the_way_to_verify_it() {
+    for (request, remedy) in [
+        (ChangeRequest::Weight(STRANGER, 1), "althing approve AGENCY --phrase"),
+        (
+            ChangeRequest::Role(id("x"), Role::Sealer),
+            "althing approve AGENCY --phrase",
+        ),
+        (ChangeRequest::Role(id("x"), Role::Observer), "external: {}"),
+        (ChangeRequest::Operator(STRANGER, true), "grantOperator ADDRESS"),
+        (grant(Permission::Read, Grantee::Agency(STRANGER)), "bundle import"),
+        (grant(Permission::Read, certificate(STRANGER)), "bundle import"),
+        (
+            grant(Permission::Send, Grantee::Administrator(STRANGER)),
+            "bundle import",
+        ),
+        (grant(Permission::Send, Grantee::Account(STRANGER)), "permission: send"),
+        (
+            grant(Permission::Deploy, Grantee::Factory(STRANGER)),
+            "permission: deploy",
+        ),
+    ] {
+        let seen = proposed(PARTNER, request.clone());
+        for text in [listing(&seen), vote(&seen, false).unwrap_err()] {
+            assert!(text.contains("unverified") && text.contains(remedy), "{text}");
+            assert!(!text.contains("althing vote"), "{text}");
+        }
+        vote(&proposed(OWN, request), true).unwrap();
+    }
+}
+
+#[test]
+fn unnamed_member_can_lose_rights_but_not_gain_them() {
+    for (request, is_allowed) in [
+        (ChangeRequest::Weight(PARTNER, 0), true),
+        (ChangeRequest::Weight(PARTNER, 1), true),
+        (ChangeRequest::Weight(PARTNER, 3), false),
+        (ChangeRequest::Role(id("b"), Role::Observer), true),
+        (ChangeRequest::Role(id("b"), Role::Free), true),
+        (ChangeRequest::Frozen(STRANGER, true), true),
+    ] {
+        let mut seen = proposed(PARTNER, request);
+        seen.index.accounts.remove("bank-b");
+        seen.index.nodes.remove("b");
+        let status = NamespaceStatus::of(&seen);
+        assert_eq!(
+            status.approvals[0].unverified.is_empty(),
+            is_allowed,
+            "{}",
+            listing(&seen)
+        );
+    }
+}
+
+#[test]
+fn declared_account_is_verified_except_for_a_seat() {
+    let entry = Grantee::Account(STRANGER);
+    // This change is not the next one, so that only the partner's change is open.
+    let agreed = json!({"permissions": [{"permission": "send", "allow": [entry.to_string()], "change": 2}]});
+    for (request, is_allowed) in [
+        (grant(Permission::Send, entry), true),
+        (ChangeRequest::Operator(STRANGER, true), true),
+        (ChangeRequest::Weight(STRANGER, 1), false),
+    ] {
+        let mut seen = proposed(PARTNER, request);
+        let group = althing_operator::name::GroupName::new("group-1").unwrap();
+        seen.index
+            .agreed
+            .insert(group, serde_json::from_value(agreed.clone()).unwrap());
+        assert_eq!(vote(&seen, false).is_ok(), is_allowed, "{}", listing(&seen));
+    }
+}
+
+#[test]
+fn voters_see_which_agency_gets_a_permission() {
+    for (permission, grantee, name) in [
+        (Permission::Send, Grantee::Administrator(PARTNER), "agency/bank-b"),
+        (Permission::Send, Grantee::Account(PARTNER), "(bank-b)"),
+        (Permission::Read, Grantee::Agency(PARTNER), "agency/bank-b"),
+        (Permission::Read, certificate(PARTNER), "certificate/bank-b/app"),
+    ] {
+        let seen = proposed(PARTNER, grant(permission, grantee));
+        let shown = json!(NamespaceStatus::of(&seen).approvals[0]);
+        for text in [
+            shown["to"].to_string(),
+            shown["effect"].to_string(),
+            vote(&seen, false).unwrap(),
+        ] {
+            assert!(text.contains(name), "{text}");
+        }
+        assert!(listing(&seen).contains("althing vote"));
+    }
+}

@@ -1,0 +1,45 @@
+//! What the page of a change offers for verified and unverified keys.
+
+#[path = "../../../src/testing/proposal.rs"]
+mod proposal;
+
+use althing_cli::status::{NamespaceStatus, Verdict};
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Grantees, Permission};
+
+use super::*;
+use crate::network::tests::observation;
+use proposal::{PARTNER, propose};
+
+/// Returns the context of a request to approve the partner's change as the local agency.
+fn approving(request: ChangeRequest) -> Context {
+    let mut seen = observation(3);
+    propose(&mut seen, PARTNER, request);
+    let mut status = NamespaceStatus::of(&seen);
+    status.groups[0].verdict = Verdict::Healthy;
+    Context::of(status, "/approvals?as=bank-a&do=approve")
+}
+
+#[test]
+fn seat_for_an_unnamed_account_has_no_button_and_no_tick() {
+    let cx = approving(ChangeRequest::Weight(Address::repeat_byte(9), 2));
+    let open = Open::of(&cx, &cx.status.approvals[0]).unwrap();
+    assert!(open.offer_asked_for(&cx).is_none());
+    assert!(!open.consequences.render(&cx).0.contains(&ui::icon(Tone::Good).0));
+    let html = card::card(&cx, &open, true).0;
+    assert!(
+        html.contains("Unverified key") && html.contains("althing approve "),
+        "{html}"
+    );
+    assert!(!html.contains("Approve as"), "{html}");
+}
+
+#[test]
+fn permission_for_a_partner_shows_its_name_and_can_be_approved() {
+    let grantees = Grantees::new([Grantee::Administrator(PARTNER)]).unwrap();
+    let cx = approving(ChangeRequest::Permission(Permission::Send, grantees));
+    let open = Open::of(&cx, &cx.status.approvals[0]).unwrap();
+    assert!(open.offer_asked_for(&cx).is_some());
+    let html = card::card(&cx, &open, true).0;
+    assert!(html.contains("It is given to agency/bank-b."), "{html}");
+}
