@@ -1,13 +1,12 @@
-//! Converts the entries of a group's read, send and deploy permissions between their form in manifests and their form
-//! on the chain.
+//! Converts the entries of a group's read, send and deploy permissions from their form in manifests to their form
+//! on the chain. `governance::Names` converts them back.
 //!
 //! A manifest may write an agency's name where the chain has its governance account. For send and deploy, `agency/…`
 //! stands for that account as an administrator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_crds::v1alpha1::{GenesisPermissions, PermissionName, PermissionStatus};
-use althing_governance::{Governance, Subject};
+use althing_crds::v1alpha1::{GenesisPermissions, PermissionName};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError};
 
@@ -105,38 +104,6 @@ pub const fn of_name(name: PermissionName) -> Permission {
     }
 }
 
-/// Returns a chain's current read, send and deploy permissions for the Group's status, with known agencies shown by
-/// name. The list is empty if no permission was ever set.
-pub fn in_force(governance: &Governance, accounts: &Accounts) -> Vec<PermissionStatus> {
-    let status = |name| {
-        let permission = of_name(name);
-        let entries = governance.permissions().get(permission).entries().iter();
-        let mut allow: Vec<_> = entries.map(|grantee| describe(grantee, accounts)).collect();
-        allow.sort();
-        let last = governance.next_number(&Subject::Permission(permission)) - 1;
-        PermissionStatus {
-            permission: name,
-            allow,
-            change: i64::try_from(last).unwrap_or(i64::MAX),
-        }
-    };
-    let all = [PermissionName::Read, PermissionName::Send, PermissionName::Deploy].map(status);
-    let is_stated = governance.permissions().stated().next().is_some() || all.iter().any(|it| it.change > 0);
-    if is_stated { all.into() } else { vec![] }
-}
-
-/// Returns a grantee as a manifest writes it, with the name of its agency if that is known.
-fn describe(grantee: &Grantee, accounts: &Accounts) -> String {
-    let named = accounts.iter().find_map(|(known, account)| match grantee {
-        Grantee::Agency(agency) | Grantee::Administrator(agency) if agency == account => {
-            Some(format!("agency/{known}"))
-        }
-        Grantee::Certificate { agency, name } if agency == account => Some(format!("certificate/{known}/{name}")),
-        _ => None,
-    });
-    named.unwrap_or_else(|| grantee.to_string())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -155,7 +122,7 @@ mod tests {
         }
         let administrator = Grantee::Administrator(Address::repeat_byte(1));
         assert_eq!(text(Permission::Send, "agency/bank"), Ok(administrator.to_string()));
-        assert_eq!(describe(&administrator, &accounts), "agency/bank");
+
         let unknown = text(Permission::Deploy, "agency/shop").unwrap_err().to_string();
         assert!(
             unknown.contains("shop is not known yet") && unknown.ends_with("agencies: bank"),

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
 use althing_operator::name::{AgencyName, NodeName};
-use althing_operator::permissions::in_force;
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{GroupId, NodeId};
@@ -136,7 +135,7 @@ impl Observation {
         let fault_model = fault_model.or_else(|| known.protocol.map(|kind| kind.fault_model()));
         let fault_model = fault_model.unwrap_or_default();
         let recorded = || self.group_status(id).map(|status| status.facts.permissions.clone());
-        let permissions = chain.map(|chain| in_force(&chain.governance, &self.index.accounts));
+        let permissions = chain.map(|chain| self.index.names().permissions(&chain.governance));
         GroupState {
             namespace: self.index.namespace.clone(),
             id,

@@ -54,7 +54,7 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
         "#;
     desk.run_commands(commands, PATIENCE).await.unwrap();
 
-    // Until B has heard the phrase, C could be the registrar's invention. B can vote neither for its node nor for its seat.
+    // Until B has heard the phrase, C could be the registrar's invention.
     let commands = r#"until b approvals >shown && [ $(grep -c 'unverified key' shown) = 2 ]; do sleep 0.5; done
         if grep 'althing vote' shown; then exit 1; fi
         for id in $(grep -o '^0x[0-9a-f]*' shown); do if b vote $id --as agency-b 2>>refused; then exit 1; fi; done

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use althing_crds::v1alpha1::{PermissionName, PermissionStatus};
 use althing_governance::{ChangeId, ChangeRequest, Governance, Role, Subject, Value};
 use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, NodeId};
@@ -123,6 +124,29 @@ impl<'a> Names<'a> {
         } else {
             entries.join(",")
         }
+    }
+
+    /// Returns a chain's current read, send and deploy permissions for the Group's status, with known agencies shown by
+    /// name. The list is empty if no permission was ever set.
+    pub fn permissions(&self, governance: &Governance) -> Vec<PermissionStatus> {
+        let status = |name, permission| {
+            let entries = governance.permissions().get(permission).entries().iter();
+            let mut allow: Vec<_> = entries.map(|grantee| self.manifest_entry(grantee)).collect();
+            allow.sort();
+            let last = governance.next_number(&Subject::Permission(permission)) - 1;
+            PermissionStatus {
+                permission: name,
+                allow,
+                change: i64::try_from(last).unwrap_or(i64::MAX),
+            }
+        };
+        let all = [
+            status(PermissionName::Read, Permission::Read),
+            status(PermissionName::Send, Permission::Send),
+            status(PermissionName::Deploy, Permission::Deploy),
+        ];
+        let is_stated = governance.permissions().stated().next().is_some() || all.iter().any(|it| it.change > 0);
+        if is_stated { all.into() } else { vec![] }
     }
 
     /// Formats a governance value in the spelling of manifests. A long permission list is shown as a count.

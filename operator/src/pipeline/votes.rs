@@ -28,7 +28,7 @@ impl Outcomes {
         })
     }
 
-    const fn names(&self) -> Names<'_> {
+    pub(super) const fn names(&self) -> Names<'_> {
         Names {
             nodes: &self.node_ids,
             accounts: &self.accounts,

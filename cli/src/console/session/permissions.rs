@@ -10,7 +10,7 @@ use althing_governance::abi::Lists::{addAccountsCall, listAccountsCall, removeAc
 use althing_governance::fisco_abi::PERMISSION;
 use althing_governance::{Ballot, ChangeRequest, Governance, Subject, Value, abi};
 use althing_operator::governance::ChainView;
-use althing_operator::permissions::{in_force, of_name, resolve, unknown_readers};
+use althing_operator::permissions::{of_name, resolve, unknown_readers};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
 use anyhow::{Context, anyhow};
@@ -72,7 +72,7 @@ impl Session {
 
     async fn list_permissions(&self) -> Result<Answer, Refusal> {
         let (_, view) = self.any_view().await?;
-        let found = in_force(&view.governance, self.names().accounts);
+        let found = self.names().permissions(&view.governance);
         if found.is_empty() {
             let text = "this group has no permissions: everybody may read, send and deploy";
             return Ok(Answer::Text(text.to_owned(), json!([])));

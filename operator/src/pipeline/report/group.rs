@@ -68,7 +68,7 @@ impl StatusContext<'_> {
                 // blocks.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
-                facts.permissions = crate::permissions::in_force(&chain.governance, &self.outcomes.accounts);
+                facts.permissions = self.outcomes.names().permissions(&chain.governance);
             } else if snapshot.is_reported && is_current {
                 facts.sealers = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
                 facts.observers = snapshot.observers.clone();
