@@ -55,6 +55,7 @@ pub fn external_agency() -> Agency {
         certificate: Some(CERTIFICATE.to_owned()),
         certificate_signing_request: None,
         governance_account: Some("0x9d8a62f656a8d1615c1294fd71e9cfb3e4855a4f".into()),
+        governance_proof: None,
         trust: None,
         attestation: None,
         genesis: vec![],

@@ -47,6 +47,7 @@ fn manifests() -> Vec<(String, String)> {
     policies.push(admission::contracts_policy());
     policies.extend(field_rights::policies());
     policies.extend(crate::readable_lists::policies());
+    policies.push(crate::blank_permissions::policy());
     let documents = policies
         .iter()
         .flat_map(|(policy, binding)| [document(policy), document(binding)]);

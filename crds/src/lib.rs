@@ -12,7 +12,8 @@
 //!
 //! - `v1alpha1` has the resource types. Their doc comments become the descriptions that `kubectl explain` shows.
 //! - `kind` lists the kinds.
-//! - `admission`, `field_rights` and `readable_lists` build the admission policies, and `user_roles` the ClusterRoles.
+//! - `admission`, `blank_permissions`, `field_rights` and `readable_lists` build the admission policies, and
+//!   `user_roles` the ClusterRoles.
 //! - `generated` renders all generated files, including those of `examples` and `reference`.
 //!
 //! The library has no Kubernetes client, does no I/O and reads no clock. Every constraint that a schema can express
@@ -25,6 +26,7 @@ extern crate self as kube;
 pub use {kube_core as core, kube_derive::KubeSchema};
 
 pub mod admission;
+mod blank_permissions;
 pub mod examples;
 mod field_rights;
 pub mod generated;

@@ -52,7 +52,11 @@ pub fn bundle_message(data: &[u8]) {
         }
     }
     let mut relay = bundles::Relay::default();
-    let _ = relay.receive((NodeId::new([2; 64]), None), data, &Credulous);
+    let _ = relay.receive(
+        (NodeId::new([2; 64]), althing_types::AgencyKeyHash([2; 32])),
+        data,
+        &Credulous,
+    );
     relay.tick(0);
     assert!(relay.held().is_empty());
 }

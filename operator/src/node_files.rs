@@ -16,7 +16,7 @@ use althing_types::config::{
 };
 use althing_types::genesis::{parse_genesis, render_genesis};
 use althing_types::recovery::{parse_recovery, render_recovery};
-use althing_types::{B256, GroupId, Recovery};
+use althing_types::{AgencyKey, B256, GroupId, Recovery};
 
 use crate::clients::ListenerFiles;
 use crate::controller::certificate::Certificate;
@@ -49,14 +49,19 @@ pub fn node_files(
     node: &NodeFacts,
     own: &OwnNode,
     (chain, enforced): (&ChainFacts, &RevocationList),
+    agency_keys: BTreeSet<AgencyKey>,
     groups: &[&GroupFacts],
     peers: &[Peer],
 ) -> Outcome<NodeFiles> {
-    let config = complete_config(own, chain, enforced)?;
+    let config = NodeConfig {
+        agency_keys,
+        ..complete_config(own, chain, enforced)?
+    };
     // A running node reloads these settings, so they are left out of the restart digest.
     let without_lists = NodeConfig {
         blacklist: Blacklist::default(),
         whitelist: Default::default(),
+        agency_keys: BTreeSet::new(),
         security: NetworkSecurity {
             check_cert_issuer: None,
             ..config.security.clone()
@@ -200,7 +205,7 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList)
     config.metrics.listen_ip = client;
     config.metrics.listen_port = ports.metrics;
     config.blacklist.node_ids.extend(&enforced.node_ids);
-    config.blacklist.agencies.extend(enforced.agencies.iter().cloned());
+    config.blacklist.agencies.extend(&enforced.agencies);
     config.blacklist.serials.extend(enforced.serials.iter().cloned());
     config.groups.data_path.clone_from(&folders.data);
     config.groups.config_path.clone_from(&folders.configuration);

@@ -91,8 +91,7 @@ pub fn unknown_readers(entries: &[impl AsRef<str>], agencies: &Accounts) -> Opti
 /// Iterates over the permissions that `spec.genesis.permissions` sets, each with its entries.
 pub fn of_genesis(spec: Option<&GenesisPermissions>) -> impl Iterator<Item = (Permission, &Vec<String>)> {
     let lists = spec.into_iter().flat_map(|spec| [&spec.read, &spec.send, &spec.deploy]);
-    let named = Permission::ALL.into_iter().zip(lists);
-    named.filter_map(|(permission, entries)| Some((permission, entries.as_ref()?)))
+    Permission::ALL.into_iter().zip(lists)
 }
 
 /// Converts a manifest's permission name into the node's type.

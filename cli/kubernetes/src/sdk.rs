@@ -139,7 +139,7 @@ fn revoked(manifests: &NamespaceManifests, agency: &AgencyName) -> Blacklist {
     let list = consortium.and_then(|it| it.spec.revocations.as_ref());
     list.map_or_else(Blacklist::default, |list| Blacklist {
         node_ids: list.node_ids.iter().filter_map(|id| id.parse().ok()).collect(),
-        agencies: list.agencies.iter().cloned().collect(),
+        agencies: list.agencies.iter().filter_map(|hash| hash.parse().ok()).collect(),
         serials: list
             .serials
             .iter()

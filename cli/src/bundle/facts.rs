@@ -44,6 +44,7 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
         certificate,
         certificate_signing_request: status.certificate_signing_request.clone(),
         governance_account: status.governance_account.clone(),
+        governance_proof: status.governance_proof.clone(),
         trust: status.trust.clone(),
         genesis: vec![],
         requests: vec![],

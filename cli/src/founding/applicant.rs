@@ -239,6 +239,7 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
         certificate: None,
         certificate_signing_request: Some(pem.to_owned()),
         governance_account: status.governance_account.clone(),
+        governance_proof: status.governance_proof.clone(),
         trust: None,
         attestation: status.attestation.clone(),
         genesis: vec![SignedGenesis {

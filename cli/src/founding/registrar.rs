@@ -7,7 +7,9 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Consortium, Trust};
-use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
+use althing_operator::controller::attestation::{
+    Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
+};
 use althing_operator::controller::claims::Claims;
 use althing_operator::controller::edition;
 use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
@@ -267,6 +269,7 @@ fn verified(view: &View, application: &Application) -> anyhow::Result<(Namespace
         Baseline { key, newest },
     )
     .map_err(error_of)?;
+    check_account(external, account, key).map_err(error_of)?;
     check_genesis(&external.genesis, key).map_err(error_of)?;
     let owner = |node: &str| Some(view.known.nodes.get(node)?.spec.agency.as_str());
     check_requests(name.as_str(), &external.requests, key, owner).map_err(error_of)?;

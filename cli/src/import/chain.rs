@@ -19,8 +19,8 @@ const NAME_CHARACTERS: usize = 28;
 #[derive(Debug)]
 pub(super) struct Chain<'a> {
     pub(super) config: &'a ChainConfig,
-    /// The new manifest name of each agency, keyed by its name in FISCO.
-    pub(super) agencies: BTreeMap<&'a str, String>,
+    /// The first node of each agency, keyed by the agency's new manifest name.
+    pub(super) agencies: BTreeMap<String, &'a Identity>,
     pub(super) nodes: Vec<Node<'a>>,
     pub(super) groups: Vec<Group>,
     pub(super) warnings: Vec<String>,
@@ -109,15 +109,33 @@ impl<'a> Chain<'a> {
         Ok(chain)
     }
 
-    fn add_node(&mut self, identity: &'a Identity, config: Option<&'a Converted<NodeConfig>>) {
+    /// Returns the new name of a node's agency, and adds the agency under a unique name if this is its first node.
+    fn agency_of(&mut self, identity: &'a Identity) -> String {
+        let is_ambiguous = |other: &&&Identity| {
+            other.agency == identity.agency && (other.agency_key.is_none() || identity.agency_key.is_none())
+        };
+        if let Some(other) = self.agencies.values().find(is_ambiguous) {
+            self.warnings.push(format!(
+                "{} and {} have agencies of the same name, whose keys cannot be compared; check spec.agency in nodes.yaml, or append each agency's certificate to its node's and import again",
+                other.origin, identity.origin
+            ));
+        }
+        if let Some((name, _)) = self.agencies.iter().find(|(_, first)| first.has_agency_of(identity)) {
+            return name.clone();
+        }
         let mut name = agency_name(&identity.agency);
         for number in 2.. {
-            if !self.agencies.values().any(|taken| *taken == name) {
+            if !self.agencies.contains_key(&name) {
                 break;
             }
             name = format!("{}-{number}", agency_name(&identity.agency));
         }
-        let agency = self.agencies.entry(&identity.agency).or_insert(name).clone();
+        self.agencies.insert(name.clone(), identity);
+        name
+    }
+
+    fn add_node(&mut self, identity: &'a Identity, config: Option<&'a Converted<NodeConfig>>) {
+        let agency = self.agency_of(identity);
         let name = format!("node-{}", self.nodes.len());
         self.nodes.push(Node {
             name,

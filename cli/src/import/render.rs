@@ -16,7 +16,8 @@ const PAUSE: &str = "consensus.min_block_generation_time";
 
 /// Renders all manifest files for the imported chain. `name` is used for both the consortium and its namespace.
 pub(super) fn files(chain: &Chain<'_>, name: &str) -> Vec<SourceFile> {
-    let agencies = chain.agencies.iter().map(|(old, new)| {
+    let agencies = chain.agencies.iter().map(|(new, first)| {
+        let old = &first.agency;
         let head = head("Agency", new, name);
         comment(&format!("FISCO's agency {old}.")) + &format!("{head}  consortium: {name}\n  approval: Manifest\n")
     });

@@ -51,6 +51,16 @@ pub(super) struct Identity {
     pub(super) node_id: NodeId,
     /// The name of the node's agency, taken from the common name of the certificate's issuer.
     pub(super) agency: String,
+    /// The public key of the node's agency, or `None` if the agency's certificate does not follow the node's.
+    pub(super) agency_key: Option<Vec<u8>>,
+}
+
+impl Identity {
+    /// Returns whether two nodes belong to one agency. Names count only if both keys are unknown, because FISCO's
+    /// generator gives all agencies the same name.
+    pub(super) fn has_agency_of(&self, other: &Self) -> bool {
+        self.agency_key == other.agency_key && (self.agency_key.is_some() || self.agency == other.agency)
+    }
 }
 
 pub(super) fn scan(folder: &Path) -> anyhow::Result<Found> {
@@ -159,10 +169,13 @@ fn read_identity(file: &Path, origin: &Path) -> anyhow::Result<Identity> {
             .as_str()
             .ok()?
             .to_owned();
+        let mut above = all.iter().skip(1).filter_map(|der| parse_x509_certificate(der).ok());
+        let issuer = above.find(|(_, it)| it.subject().as_raw() == certificate.issuer().as_raw());
         Some(Identity {
             origin: origin.display().to_string(),
             node_id: NodeId::new(point.try_into().ok()?),
             agency,
+            agency_key: issuer.map(|(_, it)| it.public_key().subject_public_key.data.to_vec()),
         })
     };
     identity().with_context(|| {

@@ -21,8 +21,9 @@ impl SdkFolder {
             return Ok(self);
         };
         ensure!(
-            !revoked.agencies.contains(&leaf.issuer_common_name)
-                && !above.iter().any(|it| revoked.serials.contains(&it.serial)),
+            !above
+                .iter()
+                .any(|it| revoked.agencies.contains(&it.key_hash) || revoked.serials.contains(&it.serial)),
             "{agency} or its own certificate is revoked, so nodes refuse all its applications; nothing was written. Ask the registrar"
         );
         let again = format!("nothing was written. For a new key, {replace}; then run this command again");
@@ -73,7 +74,8 @@ mod tests {
         assert!(refusal(&|it| it.node_ids.insert(key)).contains("delete it"));
         assert!(refusal(&|it| it.serials.insert("1".into())).contains("nodeIds"));
         assert!(refusal(&|it| it.serials.insert("2".into())).contains("registrar"));
-        assert!(refusal(&|it| it.agencies.insert("a".into())).contains("registrar"));
+        let agency = inspect::all(&chain).unwrap()[1].key_hash;
+        assert!(refusal(&|it| it.agencies.insert(agency)).contains("registrar"));
         assert_eq!(refusal(&|it| it.serials.insert("3".into())), "");
     }
 }

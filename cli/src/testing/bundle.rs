@@ -3,8 +3,8 @@
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, GenesisAttestation};
 use althing_operator::controller::attestation::Statement;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::pki::{PrivateKey, signature};
-use althing_operator::plan::KeyPurpose;
+use althing_operator::pki::{PrivateKey, governance_proof, inspect, signature};
+use althing_operator::plan::{KeyKind, KeyPurpose};
 
 use crate::testing::manifests;
 
@@ -21,11 +21,14 @@ pub(crate) fn certified() -> SignedManifests {
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
     let key = rcgen::KeyPair::generate().unwrap();
     let certificate = params.self_signed(&key).unwrap().pem().replace("\r\n", "\n");
+    let governance = PrivateKey::generate(KeyKind::Secp256k1, &mut |bytes| bytes.fill(7)).unwrap();
+    let ca_key = inspect::first(&certificate).unwrap().key().unwrap();
     let mut manifests = manifests();
     for agency in manifests.agencies.values_mut() {
         let status = agency.status.as_mut().unwrap();
         status.certificate = Some(certificate.clone());
-        status.governance_account = Some(format!("0x{}", "Ab".repeat(20)));
+        status.governance_account = governance.public().account().map(|it| it.to_string());
+        status.governance_proof = governance_proof::sign(&governance, &ca_key);
     }
     for (name, node) in &mut manifests.nodes {
         node.status.as_mut().unwrap().address = Some(format!("{name}-p2p.trade.svc:30300"));
@@ -58,6 +61,7 @@ impl SignedManifests {
                 certificate_signing_request: None,
                 governance_account: status.governance_account.clone(),
                 attestation: None,
+                governance_proof: None,
                 trust: None,
                 genesis: vec![],
                 requests: vec![],

@@ -114,6 +114,11 @@ pub struct ExternalAgency {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$"))]
     pub governance_account: Option<String>,
+    /// The governance account's signature over the agency's CA key, in hex, which proves that the account is the
+    /// agency's. Required with `attestation`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 130, max = 256), regex(pattern = "^[0-9a-f]+$"))]
+    pub governance_proof: Option<String>,
     /// Digests of the certificates that all of the agency's nodes trust and present. A rollover of the chain (root)
     /// certificate uses them to decide when it can proceed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -244,6 +249,15 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
     pub governance_account: Option<String>,
+    /// The governance account's signature over the agency's CA key, in hex.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256))]
+    pub governance_proof: Option<String>,
+    /// The SHA-256 hash of the public key in `certificate`, 64 hex digits. Nodes and revocation lists identify the
+    /// agency's certificates by it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub key_hash: Option<String>,
     /// The expiry time of the agency certificate or of the agency's separate CA for clients (`clientAuthority`),
     /// whichever is earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -200,9 +200,9 @@ pub struct Revocations {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024), inner(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$")))]
     pub node_ids: Vec<String>,
-    /// Revoked agencies, by the common name of their certificate.
+    /// Revoked agencies, by the hash of their CA key (`status.keyHash` of the Agency), 64 hex digits each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256), inner(length(min = 1, max = 40)))]
+    #[schemars(length(max = 256), inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$")))]
     pub agencies: Vec<String>,
     /// Revoked certificate serial numbers, in hex.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -181,7 +181,7 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub committee: Option<GenesisCommittee>,
     /// The initial access control: which clients may read, and which accounts may send transactions and deploy
-    /// contracts. A permission that you do not set is granted to everyone, and an empty list grants it to nobody.
+    /// contracts. Without this field, everyone may do all three. With it, `read`, `send` and `deploy` are all required.
     /// Requires a committee. Use `spec.agreed.permissions` for later changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub permissions: Option<GenesisPermissions>,

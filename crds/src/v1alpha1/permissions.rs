@@ -6,27 +6,24 @@ use serde::{Deserialize, Serialize};
 /// The pattern of an entry in any permission list. The operator checks which forms are valid for a given permission.
 const ENTRY: &str = "^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$";
 
-/// The initial permissions of a group. A permission that is not set is granted to everyone, and an empty list grants it
-/// to nobody.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+/// The initial permissions of a group. All three are required: `[everybody]` grants one to everyone, and an empty list
+/// grants it to nobody.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisPermissions {
-    /// The clients that may query the group, each as `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. If unset,
-    /// everyone may. A node's administrators may always read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The clients that may query the group, each as `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. An agency's
+    /// governance account (`0x…`) may replace its name. A node's administrators may always read.
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
-    pub read: Option<Vec<String>>,
+    pub read: Vec<String>,
     /// The accounts that may send transactions, each as `account/0x…`, `administrator/0x…`, `agency/NAME` or
-    /// `everybody`. If unset, everyone may. An administrator, or an agency's governance account, can allow further
+    /// `everybody`. An administrator, or an agency's governance account, can allow further
     /// accounts in its own list on the chain. Committee members may always vote.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
-    pub send: Option<Vec<String>>,
-    /// The accounts that may deploy contracts, in the same format as `send`. If unset, everyone may. An entry
+    pub send: Vec<String>,
+    /// The accounts that may deploy contracts, in the same format as `send`. An entry
     /// `factory/0x…` names a contract that may create contracts for any sender.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128), inner(length(max = 141), regex(pattern = ENTRY)))]
-    pub deploy: Option<Vec<String>>,
+    pub deploy: Vec<String>,
 }
 
 /// The actions that a group's access control can restrict: reading, sending transactions and deploying contracts.

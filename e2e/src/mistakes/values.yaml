@@ -50,6 +50,7 @@ around:
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
+    genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
   Node:
     "resources.claims[]": {name: device}
     encryption: {secretName: nothing}
@@ -102,7 +103,7 @@ values:
     registrar.managed.keys: {wrong: [2, 1]}
     registrar.managed.validity: {usual: 43800h, small: 0h, large: 99999999d}
     registrar.secretName: {wrong: nothing, others: agency-a-key}
-    revocations.agencies: {wrong: [nobody]}
+    revocations.agencies: {wrong: [*fingerprint]}
     revocations.force: {usual: true}
     revocations.nodeIds: {wrong: [&stranger cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc]}
     revocations.sequence: {usual: 2, large: 9007199254740991}
@@ -145,6 +146,7 @@ values:
     "external.genesis[].group": {wrong: nothing, others: group-2}
     "external.genesis[].hash": {wrong: *hash}
     external.governanceAccount: {usual: "0x5555555555555555555555555555555555555555", others: "$agency/agency-a/status/governanceAccount"}
+    external.governanceProof: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
     external.trust.certificates: {wrong: *hash}
     external.trust.issuer: {wrong: *hash}
     "external.requests[].attestation.sequence": {usual: 2}

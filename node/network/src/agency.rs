@@ -8,7 +8,7 @@ use rustls::pki_types::pem::PemObject as _;
 
 use crate::lists::{Blacklist, Serial};
 use crate::trust::TrustSet;
-use crate::verify::{MAX_CERTIFICATE_BYTES, common_name, parse};
+use crate::verify::{MAX_CERTIFICATE_BYTES, common_name, key_hash, parse};
 
 /// The reason why a certificate is not accepted as an agency's. Most variants carry its common name.
 #[derive(Debug, thiserror::Error)]
@@ -59,7 +59,9 @@ pub(crate) fn verify_agency(
         AgencyRefusal::NotAuthority(name)
     } else if !(validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&now) {
         AgencyRefusal::OutsideValidity(name)
-    } else if blacklist.agencies.contains(&name) || blacklist.serials.contains(&Serial::new(certificate.raw_serial())) {
+    } else if blacklist.agencies.contains(&key_hash(&certificate))
+        || blacklist.serials.contains(&Serial::new(certificate.raw_serial()))
+    {
         AgencyRefusal::Blacklisted(name)
     } else {
         match CertifiedKey::read(certificate.public_key().raw) {

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 pub use althing_types::Lane;
-use althing_types::{B256, GroupId, NodeId};
+use althing_types::{AgencyKeyHash, B256, GroupId, NodeId};
 use bytes::Bytes;
 
 use crate::lists::Serial;
@@ -20,7 +20,7 @@ pub struct PeerIdentity {
     /// The peer's nodeID, which is the public key in its certificate.
     pub node_id: NodeId,
     /// The name of the peer's agency: the common name of the intermediate certificate directly below the root, or of
-    /// the root if there is no intermediate.
+    /// the root if there is no intermediate. It is only for display.
     pub agency: String,
     /// The common name of the node's own certificate; not unique, and chosen freely by the agency.
     pub name: String,
@@ -31,12 +31,12 @@ pub struct PeerIdentity {
     /// The SHA-256 hash of the issuer's DER certificate as the peer presented it, or `None` if a root certificate is
     /// the issuer.
     pub issuer: Option<[u8; 32]>,
-    /// The SHA-256 hash of the agency's public key, which the root certificate has signed, or `None` if the root issued
-    /// the peer's certificate directly.
+    /// The key of the peer's agency: that of the intermediate certificate directly below the root, or of the root if
+    /// there is no intermediate.
     ///
     /// Quotas are keyed by this value, because an agency can vary its certificates but needs the root's signature for a
     /// new key.
-    pub agency_key: Option<[u8; 32]>,
+    pub agency_key: AgencyKeyHash,
 }
 
 /// A group that a node runs, identified by its number and its genesis hash.

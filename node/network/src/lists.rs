@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
-use althing_types::NodeId;
 use althing_types::text::shortened;
+use althing_types::{AgencyKeyHash, NodeId};
 
 /// A certificate serial number: the big-endian magnitude without leading zero bytes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -68,8 +68,8 @@ impl fmt::Debug for Serial {
 pub struct Blacklist {
     /// The nodeIDs (public keys) that may not connect.
     pub node_ids: BTreeSet<NodeId>,
-    /// The common names of refused agencies. Every certificate issued under such an agency is refused.
-    pub agencies: BTreeSet<String>,
+    /// The CA keys of refused agencies. Every certificate issued under such a key is refused.
+    pub agencies: BTreeSet<AgencyKeyHash>,
     /// The serial numbers of refused certificates. Listing an agency's certificate also refuses every certificate
     /// issued under it.
     pub serials: BTreeSet<Serial>,

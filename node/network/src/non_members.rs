@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use althing_types::AgencyKeyHash;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -15,10 +16,6 @@ pub(crate) const LONG_BYTES: usize = 128 << 10;
 /// The maximum number of large frames that are read at once from those nodes of one agency that are in none of this
 /// node's groups.
 const LONG_FRAMES: usize = 2;
-
-/// The SHA-256 hash of an agency's public key, or `None` for nodes that a root has certified directly. Names cannot
-/// identify an agency, because it chooses them itself.
-type AgencyKey = Option<[u8; 32]>;
 
 /// The limits on incoming traffic that are shared by those nodes of one agency that are in none of this node's groups.
 #[derive(Debug)]
@@ -36,11 +33,11 @@ pub(crate) struct AgencyQuota {
 /// Entries are never removed, because reconnecting would otherwise reset the quota. The map stays small, because only
 /// the holder of the root key can add agencies.
 #[derive(Debug, Default)]
-pub(crate) struct NonMemberQuotas(Mutex<HashMap<AgencyKey, Arc<AgencyQuota>>>);
+pub(crate) struct NonMemberQuotas(Mutex<HashMap<AgencyKeyHash, Arc<AgencyQuota>>>);
 
 impl NonMemberQuotas {
     /// Returns the traffic quota of an agency, creating it with `budget` if it does not exist yet.
-    pub(crate) fn quota_of(&self, agency: AgencyKey, budget: Budget) -> Arc<AgencyQuota> {
+    pub(crate) fn quota_of(&self, agency: AgencyKeyHash, budget: Budget) -> Arc<AgencyQuota> {
         let new = || {
             Arc::new(AgencyQuota {
                 long_frames: Semaphore::new(LONG_FRAMES),
@@ -60,7 +57,7 @@ mod tests {
     #[test]
     fn an_agency_waits_alone_when_it_holds_its_permits() {
         let non_members = NonMemberQuotas::default();
-        let quota = |agency| non_members.quota_of(Some([agency; 32]), Budget::new(1, 1, Duration::ZERO));
+        let quota = |agency| non_members.quota_of(AgencyKeyHash([agency; 32]), Budget::new(1, 1, Duration::ZERO));
         let first = quota(1);
         let _held = first.long_frames.try_acquire_many(2).unwrap();
         assert_eq!(

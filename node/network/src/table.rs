@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use althing_types::{GroupId, NodeId, SealerSet};
+use althing_types::{AgencyKeyHash, GroupId, NodeId, SealerSet};
 use parking_lot::RwLock;
 use tokio::sync::{broadcast, watch};
 
@@ -128,7 +128,7 @@ fn eviction_candidate<'a>(
     rank: Rank,
     incoming: &IncomingPeer,
 ) -> Option<&'a Peer> {
-    let mut agencies: BTreeMap<Option<[u8; 32]>, Vec<&Peer>> = BTreeMap::new();
+    let mut agencies: BTreeMap<AgencyKeyHash, Vec<&Peer>> = BTreeMap::new();
     for peer in peers {
         let live = peer.connections().find(|connection| !connection.stop.is_cancelled());
         if let Some(connection) = live {
@@ -149,7 +149,7 @@ fn eviction_candidate<'a>(
 
 /// A peer that connects when the peer limit is reached, and for which another may be evicted.
 struct IncomingPeer {
-    agency: Option<[u8; 32]>,
+    agency: AgencyKeyHash,
     rank: Rank,
 }
 

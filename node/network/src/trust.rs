@@ -2,13 +2,14 @@
 //! lead.
 
 use althing_crypto::Curve;
+use althing_types::AgencyKeyHash;
 use ring::digest::{Context, SHA256};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, TrustAnchor};
 
 use crate::edition::TlsEdition;
 use crate::settings::{PemText, SettingsError};
-use crate::verify::{common_name, parse};
+use crate::verify::{common_name, key_hash, parse};
 
 /// The reason why a certificate cannot be one of the consortium's trusted root certificates.
 #[derive(Debug, thiserror::Error)]
@@ -29,6 +30,7 @@ pub(crate) struct Root {
     pub(crate) anchor: TrustAnchor<'static>,
     /// The root certificate's public key, as a DER-encoded `SubjectPublicKeyInfo`.
     pub(crate) key: Vec<u8>,
+    pub(crate) key_hash: AgencyKeyHash,
     pub(crate) name: String,
     pub(crate) not_before: i64,
     pub(crate) not_after: i64,
@@ -51,6 +53,7 @@ impl Root {
         Ok(Self {
             anchor,
             key: certificate.public_key().raw.to_vec(),
+            key_hash: key_hash(&certificate),
             name: common_name(certificate.subject()).map_err(|refusal| RootError::Malformed(refusal.detail))?,
             not_before: certificate.validity().not_before.timestamp(),
             not_after: certificate.validity().not_after.timestamp(),

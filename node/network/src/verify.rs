@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use althing_crypto::certificate::SM2_WITH_SM3;
 use althing_crypto::{CertifiedKey, Curve, is_signature_in_der, verify_signed};
-use althing_types::NodeId;
+use althing_types::{AgencyKeyHash, NodeId};
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::pki_types::{CertificateDer, TrustAnchor, UnixTime};
 use time::OffsetDateTime;
@@ -81,7 +81,7 @@ pub(crate) fn verify_as_of(
     let node_id = node_id_of(&leaf, roots.edition.curve).map_err(named)?;
     let identity = PeerIdentity {
         node_id,
-        agency: path.agency().to_owned(),
+        agency: path.agency.clone(),
         name: common_name(leaf.subject()).map_err(named)?,
         serial: Serial::new(leaf.raw_serial()),
         not_after: u64::try_from(leaf.validity().not_after.timestamp()).unwrap_or(0),
@@ -99,8 +99,11 @@ pub struct ClientIdentity {
     /// The certificate's organisational unit, if present: `sdk`, `admin` or `node`.
     pub role: Option<String>,
     /// The name of the client's agency: the common name of the intermediate certificate directly below the root, or of
-    /// the root if there is no intermediate.
+    /// the root if there is no intermediate. It is only for display.
     pub agency: String,
+    /// The key of the certificate that `agency` names. The root can certify this key under any name, but only its holder
+    /// can issue certificates below it.
+    pub agency_key: AgencyKeyHash,
     /// The common name in the client's certificate.
     pub name: String,
     pub serial: Serial,
@@ -137,7 +140,8 @@ pub fn verify_client(
     check_blacklist(node_id.as_ref(), &serial, &path, blacklist)?;
     Ok(ClientIdentity {
         role: single_organisational_unit(leaf.subject()),
-        agency: path.agency().to_owned(),
+        agency: path.agency,
+        agency_key: path.agency_key,
         name: common_name(leaf.subject())?,
         serial,
         not_after: u64::try_from(leaf.validity().not_after.timestamp()).unwrap_or(0),
@@ -198,20 +202,16 @@ pub(crate) fn parse<'d>(der: &'d CertificateDer<'_>) -> Result<X509Certificate<'
 
 /// The details of a verified certificate's issuers that are needed to identify its agency and to apply the blacklist.
 struct IssuerPath {
-    root_name: String,
-    /// The common name and serial number of each intermediate certificate, from the leaf's issuer towards the root.
-    above: Vec<(String, Serial)>,
+    /// The common name of the certificate directly below the root, or of the root if it issued the leaf itself.
+    agency: String,
+    /// The key of the certificate that `agency` names.
+    agency_key: AgencyKeyHash,
+    /// The key and serial number of each intermediate certificate, from the leaf's issuer towards the root.
+    above: Vec<(AgencyKeyHash, Serial)>,
     /// The DER-encoded public key of the leaf certificate's issuer.
     issuer_key: Vec<u8>,
     /// The SHA-256 hash of the certificate that issued the leaf, or `None` if a root issued it directly.
     issuer: Option<[u8; 32]>,
-    agency_key: Option<[u8; 32]>,
-}
-
-impl IssuerPath {
-    fn agency(&self) -> &str {
-        self.above.last().map_or(self.root_name.as_str(), |(name, _)| name)
-    }
 }
 
 /// Finds a certification path from the leaf to a root that is valid at `now`, using certificates that are valid at
@@ -281,7 +281,9 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
     let mut above = Vec::new();
     let mut issuer_key = None;
     let mut issuer = None;
-    let mut agency_key = None;
+    let mut agency = roots
+        .root_of(path.anchor(), time)
+        .map(|root| (root.name.clone(), root.key_hash));
     for certificate in path.intermediate_certificates() {
         let der = certificate.der();
         let parsed = parse(&der)?;
@@ -296,23 +298,31 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
             );
             return Err(Refusal::new(RefusalReason::WrongUsage, detail));
         }
-        above.push((common_name(parsed.subject())?, Serial::new(parsed.raw_serial())));
+        let key = key_hash(&parsed);
+        above.push((key, Serial::new(parsed.raw_serial())));
         issuer_key.get_or_insert_with(|| parsed.public_key().raw.to_vec());
         issuer.get_or_insert_with(|| sha256(&der));
-        agency_key = Some(sha256(parsed.public_key().raw));
+        agency = Some((common_name(parsed.subject())?, key));
     }
-    let root_name = roots
-        .root_of(path.anchor(), time)
-        .map(|root| root.name.clone())
-        .unwrap_or_default();
+    let (agency, agency_key) = agency.ok_or_else(|| {
+        Refusal::new(
+            RefusalReason::ForeignChain,
+            "the path ends at none of our chain certificates".to_owned(),
+        )
+    })?;
     let issuer_key = issuer_key.unwrap_or_else(|| path.anchor().subject_public_key_info.to_vec());
     Ok(IssuerPath {
-        root_name,
+        agency,
+        agency_key,
         above,
         issuer_key,
         issuer,
-        agency_key,
     })
+}
+
+/// Returns the hash that identifies the key of a CA certificate.
+pub(crate) fn key_hash(certificate: &X509Certificate<'_>) -> AgencyKeyHash {
+    AgencyKeyHash(sha256(&certificate.public_key().subject_public_key.data))
 }
 
 fn sha256(bytes: &[u8]) -> [u8; 32] {
@@ -497,7 +507,7 @@ fn node_id_of(leaf: &X509Certificate<'_>, curve: Curve) -> Result<NodeId, Refusa
 }
 
 /// Returns the common name of a distinguished name. Fails unless there is exactly one, and it is printable and of
-/// bounded length, so that the blacklist and logs can rely on it.
+/// bounded length, so that permissions and logs can rely on it.
 pub(crate) fn common_name(name: &X509Name<'_>) -> Result<String, Refusal> {
     let malformed = |detail: String| Refusal::new(RefusalReason::Malformed, detail);
     let mut names = name.iter_common_name();
@@ -528,9 +538,9 @@ fn check_blacklist(
     if let Some(node_id) = node_id.filter(|node_id| blacklist.node_ids.contains(*node_id)) {
         return blacklisted(format!("nodeID {node_id} is on the blacklist"));
     }
-    let mut agencies = path.above.iter().map(|(name, _)| name.as_str()).chain([path.agency()]);
-    if let Some(agency) = agencies.find(|name| blacklist.agencies.contains(*name)) {
-        return blacklisted(format!("agency {agency:?} is on the blacklist"));
+    let mut keys = path.above.iter().map(|(key, _)| key).chain([&path.agency_key]);
+    if let Some(key) = keys.find(|key| blacklist.agencies.contains(*key)) {
+        return blacklisted(format!("the key {key} of agency {:?} is on the blacklist", path.agency));
     }
     let mut serials = path.above.iter().map(|(_, serial)| serial).chain([serial]);
     if let Some(serial) = serials.find(|serial| blacklist.serials.contains(*serial)) {

@@ -14,16 +14,17 @@ use std::sync::Arc;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::permissions::Grantees;
 use althing_types::rpc_code::UNAUTHORIZED;
-use althing_types::{Address, NodeId};
+use althing_types::{Address, AgencyKeyHash, NodeId};
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 
 use crate::backend::{GroupBackend, GroupUnavailable};
 use crate::error::RpcError;
 use crate::limits::flow_control::FlowControl;
+use crate::limits::permits::ClientId;
 use crate::token::AdminToken;
 
 /// The reason why a TLS client is not admitted.
@@ -57,6 +58,8 @@ pub struct Client {
     /// The name of the agency that issued the client's certificate. It is only for display, because the holder of the
     /// root key can sign any name.
     pub agency: String,
+    /// The CA key of the client's agency.
+    pub agency_key: AgencyKeyHash,
     /// The governance accounts to which the node's configuration assigns the key of the client's agency. There is none
     /// for an unknown agency, and normally one otherwise.
     pub accounts: Vec<Address>,
@@ -69,11 +72,24 @@ pub struct Client {
 }
 
 impl Client {
+    /// Returns the identity to which per-client limits apply.
+    pub(crate) fn id(&self) -> ClientId {
+        ClientId::Certificate(self.agency_key, self.name.clone())
+    }
+
+    fn is_administrator(&self) -> bool {
+        self.own_agency && self.role.as_deref() == Some(ADMIN)
+    }
+
     /// Returns whether `readers` lists the client's agency or its certificate.
     fn is_among(&self, readers: &Grantees) -> bool {
         self.accounts.iter().any(|it| readers.name_client(*it, &self.name))
     }
 }
+
+/// A connected client's identity. A reload of the node's configuration updates it, so that open connections gain and
+/// lose rights like new ones.
+pub(crate) type SharedClient = Arc<RwLock<Client>>;
 
 /// The role in a client certificate that permits administrative methods.
 const ADMIN: &str = "admin";
@@ -92,7 +108,7 @@ pub(crate) enum Access {
     /// A TLS client without a certificate.
     Anonymous,
     /// A TLS client with a verified certificate.
-    Authenticated(Arc<Client>),
+    Authenticated(SharedClient),
 }
 
 impl Access {
@@ -122,14 +138,14 @@ impl Access {
     /// may: they can read the node's disk anyway, and the operator, which is one, must read the chain to cast
     /// governance votes.
     fn may_read(&self, readers: &Grantees) -> bool {
-        let is_named = || matches!(self, Self::Authenticated(client) if client.is_among(readers));
+        let is_named = || matches!(self, Self::Authenticated(client) if client.read().is_among(readers));
         readers.is_open() || is_named() || self.is_administrator()
     }
 
     /// Returns whether the client may call administrative methods.
     pub(crate) fn is_administrator(&self) -> bool {
         match self {
-            Self::Authenticated(client) => client.own_agency && client.role.as_deref() == Some(ADMIN),
+            Self::Authenticated(client) => client.read().is_administrator(),
             other => matches!(other, Self::Token),
         }
     }
@@ -138,10 +154,10 @@ impl Access {
     /// always pass.
     pub(crate) fn authorize(&self, group: &dyn GroupBackend) -> Result<(), GroupUnavailable> {
         let public_key = match self {
-            Self::Authenticated(client) => client.public_key.as_ref(),
+            Self::Authenticated(client) => client.read().public_key,
             _ => None,
         };
-        if !self.is_administrator() && !group.allows(public_key) {
+        if !self.is_administrator() && !group.allows(public_key.as_ref()) {
             Err(GroupUnavailable::NotOnAllowlist(group.info().group))
         } else if !self.may_read(&group.readers()) {
             Err(GroupUnavailable::NotPermitted(group.info().group))
@@ -180,6 +196,7 @@ impl Access {
             }
             Self::Anonymous => "no client certificate was shown".to_owned(),
             Self::Authenticated(client) => {
+                let client = client.read();
                 let role = client.role.as_deref().unwrap_or("no");
                 let agency: &str = &client.agency;
                 let whose = if client.own_agency {
@@ -214,6 +231,8 @@ fn is_local(host: &HeaderValue) -> bool {
 struct LiveClient {
     chain: Vec<CertificateDer<'static>>,
     flow: Arc<FlowControl>,
+    /// The client's identity, or `None` until its chain has been verified.
+    client: Option<SharedClient>,
 }
 
 /// The connected clients that presented certificates, by connection number. They are tracked so that revoked clients
@@ -222,30 +241,50 @@ struct LiveClient {
 pub(crate) struct LiveClients(Mutex<HashMap<u64, LiveClient>>);
 
 impl LiveClients {
-    /// Registers a client until the guard is dropped.
-    pub(crate) fn register(
+    /// Identifies a client by its certificates, and tracks it until the registration is dropped.
+    pub(crate) fn admit(
         self: &Arc<Self>,
+        tls: &dyn ListenerTls,
         number: u64,
-        chain: Vec<CertificateDer<'static>>,
+        chain: &[CertificateDer<'static>],
         flow: Arc<FlowControl>,
-    ) -> ClientRegistration {
-        self.0.lock().insert(number, LiveClient { chain, flow });
-        ClientRegistration {
+    ) -> Result<(SharedClient, ClientRegistration), ClientRefusal> {
+        // Register before verifying: a reload in between is then seen either here or by `recheck`, whose result wins.
+        self.0.lock().insert(
+            number,
+            LiveClient {
+                chain: chain.to_vec(),
+                flow,
+                client: None,
+            },
+        );
+        let registration = ClientRegistration {
             clients: Arc::clone(self),
             number,
+        };
+        let mut client = Arc::new(RwLock::new(tls.client(chain)?));
+        if let Some(live) = self.0.lock().get_mut(&number) {
+            client = Arc::clone(live.client.get_or_insert(client));
         }
+        Ok((client, registration))
     }
 
-    /// Verifies the certificates of all connected clients again. Disconnects those that are no longer accepted, and
-    /// returns the reasons.
+    /// Verifies the certificates of all connected clients again, and updates their identities. Disconnects those that
+    /// are no longer accepted, and returns the reasons.
     pub(crate) fn recheck(&self, tls: &dyn ListenerTls) -> Vec<String> {
-        let live = self.0.lock();
-        let refused = live.values().filter_map(|live| {
-            let why = tls.client(&live.chain).err()?;
-            live.flow.abort();
-            Some(why.to_string())
-        });
-        refused.collect()
+        let mut refused = Vec::new();
+        let mut all = self.0.lock();
+        for live in all.values_mut() {
+            match (tls.client(&live.chain), &live.client) {
+                (Ok(client), Some(shared)) => *shared.write() = client,
+                (Ok(client), None) => live.client = Some(Arc::new(RwLock::new(client))),
+                (Err(why), _) => {
+                    live.flow.abort();
+                    refused.push(why.to_string());
+                }
+            }
+        }
+        refused
     }
 }
 
@@ -269,6 +308,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn namesakes_under_different_keys_share_no_quota() {
+        let client = |key| Client {
+            role: None,
+            agency: "bank".to_owned(),
+            agency_key: AgencyKeyHash([key; 32]),
+            accounts: vec![],
+            name: "bank-sdk".to_owned(),
+            own_agency: false,
+            public_key: None,
+        };
+        assert_ne!(client(1).id(), client(2).id());
+    }
+
+    #[test]
     fn a_reader_is_known_by_its_agency_or_by_agency_and_name() {
         let [a, b, c] = [1, 2, 3].map(Address::repeat_byte);
         let readers = Grantees::parse(Permission::Read, &format!("agency/{a},certificate/{b}/audit")).unwrap();
@@ -280,14 +333,15 @@ mod tests {
             (c, "a", ADMIN, false, false),
             (c, "c-admin", ADMIN, true, true),
         ] {
-            let access = Access::Authenticated(Arc::new(Client {
+            let access = Access::Authenticated(Arc::new(RwLock::new(Client {
                 role: Some(role.to_owned()),
                 agency: "a".to_owned(),
+                agency_key: AgencyKeyHash::default(),
                 accounts: vec![agency],
                 name: name.to_owned(),
                 own_agency,
                 public_key: None,
-            }));
+            })));
             assert_eq!(access.may_read(&readers), may, "{access:?}");
         }
         for access in [Access::Loopback, Access::WebPage, Access::Plain, Access::Anonymous] {

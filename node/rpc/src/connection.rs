@@ -119,7 +119,7 @@ impl Connection {
     /// otherwise its address.
     pub(crate) fn client_id(&self) -> ClientId {
         match &self.access {
-            Access::Authenticated(client) => ClientId::Certificate(client.agency.clone(), client.name.clone()),
+            Access::Authenticated(client) => client.read().id(),
             _ => self.client_id.clone(),
         }
     }
@@ -174,9 +174,8 @@ impl Connection {
             self.access = Access::Anonymous;
             return Ok(());
         }
-        // Register before verifying: a revocation in between is then caught either here or by `LiveClients::recheck`.
-        let registration = clients.register(self.number, chain.to_vec(), Arc::clone(&self.flow));
-        self.access = Access::Authenticated(Arc::new(tls.client(chain)?));
+        let (client, registration) = clients.admit(tls, self.number, chain, Arc::clone(&self.flow))?;
+        self.access = Access::Authenticated(client);
         // A connection is authenticated once.
         let _ = self.permit.registration.set(registration);
         Ok(())

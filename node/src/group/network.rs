@@ -46,8 +46,8 @@ impl Network for GroupNetwork {
 
     fn is_of_own_agency(&self, peer: &NodeId) -> bool {
         // Compare keys rather than names, because an agency can put any name into the certificates that it issues.
-        let key = self.network.identity_of(peer).and_then(|it| it.agency_key);
-        key.is_some() && key == self.network.identity().agency_key
+        let key = self.network.identity_of(peer).map(|it| it.agency_key);
+        key == Some(self.network.identity().agency_key)
     }
 
     fn describe(&self, peer: &NodeId) -> String {

@@ -4,12 +4,14 @@
 //! It is independent of the TLS between peers, and uses standard algorithms even in the SM edition (spec/ledger.md 6).
 //! All files are reloaded without a restart, and the peer blacklist also applies to clients.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_network::{
     Blacklist, CertificateDer, PemText, Refusal, RefusalReason, TlsEdition, TrustSet, not_after, verify_client,
 };
 use althing_rpc::{Client, ClientRefusal, ListenerTls};
+use althing_types::AgencyKey;
 use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
 use arc_swap::ArcSwap;
 use rustls::client::danger::HandshakeSignatureValid;
@@ -97,6 +99,8 @@ struct Shown {
 struct ClientPolicy {
     roots: TrustSet,
     blacklist: Blacklist,
+    /// The CA keys of each agency, from the node's own configuration.
+    agency_keys: BTreeSet<AgencyKey>,
     /// The issuer keys of this node's certificates. A client with one of these issuers belongs to this node's agency.
     own_issuers: Vec<Vec<u8>>,
     /// The issuer certificates above this node's own, which are also used to verify clients. An agency keeps its key
@@ -128,12 +132,14 @@ impl ClientPolicy {
             let detail = format!("{name:?} of {agency:?} is not of this node's agency, and check_cert_issuer is on");
             return Err(Refusal::new(RefusalReason::ForeignChain, detail));
         }
+        let entries = self.agency_keys.iter().filter(|it| it.key == identity.agency_key);
         Ok(Client {
             own_agency,
             public_key: identity.public_key,
             role: identity.role,
             agency: identity.agency,
-            accounts: vec![],
+            agency_key: identity.agency_key,
+            accounts: entries.map(|it| it.account).collect(),
             name: identity.name,
         })
     }
@@ -268,7 +274,9 @@ impl LoadedTls {
             None => (builder.with_no_client_auth(), None),
             Some(file) => {
                 let file = files.pem(file)?;
-                let policy = Arc::new(shown.policy(&file, files.blacklist(node)?, port.checks_issuer(node))?);
+                let blacklist = files.blacklist(node)?;
+                let policy =
+                    Arc::new(shown.policy(&file, blacklist, node.agency_keys.clone(), port.checks_issuer(node))?);
                 let verifier =
                     ClientVerifier::new(&file, Arc::clone(&policy), tls.client_auth, provider, Arc::clone(port))?;
                 (builder.with_client_cert_verifier(Arc::new(verifier)), Some(policy))
@@ -297,6 +305,7 @@ impl Shown {
         &self,
         client_ca: &PemText,
         blacklist: Blacklist,
+        agency_keys: BTreeSet<AgencyKey>,
         own_agency_only: bool,
     ) -> Result<ClientPolicy, RpcTlsError> {
         let roots = TrustSet::from_pem(std::slice::from_ref(client_ca), &TlsEdition::standard())
@@ -318,6 +327,7 @@ impl Shown {
         Ok(ClientPolicy {
             roots,
             blacklist,
+            agency_keys,
             own_issuers,
             own_chain,
             own_agency_only,

@@ -191,7 +191,8 @@ fn renewed_certificate_is_served_without_disconnects() {
     running.until_said("certificates, lists and peers were reloaded");
     let mut after = Client::tls(folder.ports.rpc, &config(chain.pem(), None));
     assert_eq!(after.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
-    // An administrator under the old agency key can still read over the existing connection.
+    // An administrator under the old agency key can still read over the existing connection, but no longer administer.
+    refusal(&before.ask("althing_status", json!([])).unwrap());
     assert_eq!(before.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
 }
 
@@ -233,7 +234,8 @@ fn blacklisted_client_is_disconnected_and_refused() {
     let folder = with_tls("optional");
     let mut running = start(&folder);
     let good = Person::of(&folder.agency, "sdk");
-    let bad = Person::of(&folder.chain.agency("agency-b"), "sdk");
+    let revoked = folder.chain.agency("agency-b");
+    let bad = Person::of(&revoked, "sdk");
     let mut stays = good.connect(&folder);
     let mut goes = bad.connect(&folder);
     for client in [&mut stays, &mut goes] {
@@ -242,7 +244,7 @@ fn blacklisted_client_is_disconnected_and_refused() {
     folder.replace(
         "config.ini",
         "[certificate_blacklist]\n",
-        "[certificate_blacklist]\nagency.0=agency-b\n",
+        &format!("[certificate_blacklist]\nagency.0={}\n", revoked.key_hash()),
     );
     let line = running.until_said("certificates, lists and peers were reloaded");
     assert!(line.contains("agency-b"), "{line}");
@@ -430,4 +432,45 @@ fn admins_follow_node_issuer_when_listener_issuer_differs() {
     // The issuer of the listener's certificate is not trusted for clients.
     let mut issued = apart.client(&Person::of(&apart.authority, "admin"));
     assert!(issued.ask("getBlockNumber", json!([1])).is_err());
+}
+
+/// Lets only one agency read group 1, and assigns the key of `authority` to that agency.
+fn restrict_readers(folder: &Folder, authority: &Authority) {
+    let account = format!("0x{:040}", 7);
+    let sections = format!(
+        "[committee]\nseat.0={account}:1\n[permissions]\nread=agency/{account}\nsend=everybody\ndeploy=everybody\n[state]"
+    );
+    folder.replace("conf/group.1.genesis", "[state]", &sections);
+    let keys = format!("[agencies]\nkey.0={account}:{}\n[rpc]\n", authority.key_hash());
+    folder.replace("config.ini", "[rpc]\n", &keys);
+}
+
+fn reads(client: &mut Client) -> bool {
+    client.ask("getBlockNumber", json!([1])).unwrap()["result"] == "0x0"
+}
+
+#[test]
+fn readers_are_known_by_the_configured_key_even_on_open_connections() {
+    let folder = with_tls("optional");
+    let bank = folder.chain.agency("bank");
+    let namesake = folder.chain.agency("bank");
+    restrict_readers(&folder, &bank);
+    let mut running = start(&folder);
+    let mut clients = [&bank, &namesake, &*folder.chain].map(|it| Person::of(it, "sdk").connect(&folder));
+    assert_eq!(clients.each_mut().map(reads), [true, false, false]);
+    // The bank replaces its key. The permission on the chain stays as it is.
+    let [old, new] = [&bank, &namesake].map(|it| it.key_hash().to_string());
+    let config = fs::read_to_string(folder.file("config.ini")).unwrap();
+    folder.write("next", config.replace(&old, &new));
+    fs::rename(folder.file("next"), folder.file("config.ini")).unwrap();
+    running.until_said("certificates, lists and peers were reloaded");
+    assert_eq!(clients.each_mut().map(reads), [false, true, false]);
+}
+
+#[test]
+fn client_authority_can_be_the_key_of_a_reader() {
+    let apart = Apart::new("optional");
+    restrict_readers(&apart.folder, &apart.authority);
+    let _running = start(&apart.folder);
+    assert!(reads(&mut apart.client(&Person::of(&apart.authority, "sdk"))));
 }

@@ -13,7 +13,7 @@ use crate::Address;
 ///
 /// The hashed bytes are a certificate's `subjectPublicKey`, which for an elliptic curve is the uncompressed point. The
 /// algorithm identifier is left out, because an SM2 key has two, and must not have two hashes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AgencyKeyHash(pub [u8; 32]);
 
 impl fmt::Display for AgencyKeyHash {

@@ -193,7 +193,8 @@ impl Fixture {
                 observed.certificate = Some(certificate.clone());
             }
             Step::Attest(order) => {
-                let record = order.sign(&self.keys[&order.signer]).unwrap().to_text();
+                let governance = order.governance_signer().map(|it| &self.keys[&it]);
+                let record = order.sign(&self.keys[&order.signer], governance).unwrap().to_text();
                 self.observed.identities.get_mut(&order.signer).unwrap().attestations = Some(record);
             }
             Step::RecordGenesis(record) => {
@@ -267,7 +268,7 @@ impl Fixture {
             before: althing_operator::plan::Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };
-        let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)]).unwrap();
+        let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)], None).unwrap();
         signed.0[&statement.object()].attestation()
     }
 

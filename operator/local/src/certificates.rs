@@ -34,8 +34,14 @@ pub(super) fn request(layout: &Layout, namespace: &Namespace, order: &RequestOrd
 /// signatures by that key, as JSON.
 pub(super) fn attest(layout: &Layout, namespace: &Namespace, order: &AttestationOrder) -> Result<String, LocalError> {
     let what = format!("attest for {}", order.signer);
+    let governance = order
+        .governance_signer()
+        .map(|it| key(layout, namespace, &it))
+        .transpose()?;
     let key = key(layout, namespace, &order.signer)?;
-    let record = order.sign(&key).map_err(|error| failed(&what, error))?;
+    let record = order
+        .sign(&key, governance.as_ref())
+        .map_err(|error| failed(&what, error))?;
     Ok(record.to_text())
 }
 

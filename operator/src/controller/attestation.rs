@@ -12,12 +12,12 @@ use alloy_primitives::{Bytes, keccak256};
 use althing_crds::v1alpha1::{
     AgencyTrust, AgreedMember, Attestation, ExternalAgency, ExternalNode, RequestedSeat, SignedGenesis, SignedRequests,
 };
-use althing_types::B256;
+use althing_types::{Address, B256};
 
 use super::checkpoint::parse_checkpoint;
 use super::{Hold, Outcome};
 use crate::genesis::hash_of;
-use crate::pki::signature;
+use crate::pki::{governance_proof, signature};
 use crate::plan::{AttestationOrder, AttestationRecord, Attestations, Identity, PublicKey, UnsignedStatement};
 use crate::status::Reason;
 
@@ -221,6 +221,30 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
     }
 }
 
+/// Verifies that the governance account which an agency states, or else the `certified` one in its certificate or
+/// signing request, has signed the agency's CA key `key`.
+pub fn check_account(external: &ExternalAgency, certified: Option<Address>, key: Option<PublicKey>) -> Outcome<()> {
+    let stated = external.governance_account.as_deref().and_then(|it| it.parse().ok());
+    let proof = external.governance_proof.as_deref();
+    let signer = proof
+        .zip(key)
+        .and_then(|(proof, key)| governance_proof::signer(proof, &key));
+    if signer.is_some() && signer == stated.or(certified) {
+        return Ok(());
+    }
+    let (reason, found) = match proof {
+        None => (Reason::AttestationMissing, "none"),
+        Some(_) => (
+            Reason::AttestationInvalid,
+            "a signature of another account or over another key",
+        ),
+    };
+    let text = format!(
+        "spec.external.governanceProof: found {found}; accepted: the governance account's signature over the agency's key. The account may belong to another agency; take a new bundle from this one"
+    );
+    Err(Hold::stalled(reason, text))
+}
+
 /// Verifies the genesis hashes that an agency has signed with `key`. Fails if a signature is invalid, or if an attached
 /// document or checkpoint (trusted block) does not belong to its hash.
 pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcome<()> {
@@ -378,6 +402,7 @@ impl AttestationPlanner {
                 sequence: seen.sequence,
                 facts: B256::ZERO,
                 signature: seen.signature.clone(),
+                governance_proof: None,
                 checkpoint: None,
                 trust: None,
             };
@@ -433,7 +458,7 @@ mod tests {
     fn signed(statement: &Statement<'_>, record: Option<&str>) -> (Attestation, String) {
         let mut first = signing(record);
         assert_eq!(first.attest(statement, None), None, "not signed yet");
-        let record = first.order().unwrap().sign(&key().0).unwrap().to_text();
+        let record = first.order().unwrap().sign(&key().0, None).unwrap().to_text();
         let mut second = signing(Some(&record));
         let found = second.attest(statement, None).unwrap();
         assert_eq!(second.order(), None, "what is signed is not signed again");

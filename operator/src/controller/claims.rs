@@ -6,6 +6,7 @@
 use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::Address;
 
+use super::attestation::check_account;
 use super::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
 use crate::name::AgencyName;
@@ -77,13 +78,17 @@ impl<'a> Claims<'a> {
             }
         }
         // An established agency keeps its account. If two new agencies claim one account, both are refused, because
-        // either could be lying.
+        // either could be lying, unless the proof of the account shows which one is.
         let kept = known.agencies.get_key_value(self.agency);
         let kept = kept.and_then(|(name, agency)| established(name, agency));
         for (consortium, account) in self.accounts.iter().filter(|(_, it)| Some(*it) != kept) {
             let has_it = |name: &AgencyName, agency: &Agency| match established(name, agency) {
                 Some(found) => found == *account,
-                None => agency.spec.external.iter().any(|it| accounts_in(it).contains(account)),
+                None => agency
+                    .spec
+                    .external
+                    .iter()
+                    .any(|it| accounts_in(it).contains(account) && !is_disproved(it)),
             };
             let other = known.agencies.iter().find(|(name, agency)| {
                 name.as_str() != self.agency && agency.spec.consortium == *consortium && has_it(name, agency)
@@ -110,4 +115,11 @@ fn accounts_in(external: &ExternalAgency) -> Vec<Address> {
     let asked = external.certificate_signing_request.as_deref();
     let asked = asked.and_then(|pem| Some(request::verify(pem).ok()?.governance_account));
     [stated, certified, asked].into_iter().flatten().collect()
+}
+
+/// Returns whether an agency has a certificate but no valid proof of its account. Such an agency is refused, and must
+/// not keep out the account's true owner.
+fn is_disproved(external: &ExternalAgency) -> bool {
+    let certificate = external.certificate.as_deref().and_then(|pem| inspect::first(pem).ok());
+    certificate.is_some_and(|it| check_account(external, it.governance_account, it.key()).is_err())
 }

@@ -22,6 +22,7 @@ pub struct FieldError {
 const SHOWN_CHARACTERS_MAX: usize = 60;
 
 const ENTRY: &str = "everybody, agency/NAME, certificate/AGENCY/NAME, account/0x…, administrator/0x… or factory/0x…";
+const PERMISSION: &str = "a list of entries; write [] for nobody, or [everybody]";
 /// Plain descriptions that replace hard-to-read regular expressions in error messages. Each pair is a fragment that
 /// identifies the pattern, and its description.
 const FORMS: [(&str, &str); 2] = [
@@ -56,17 +57,9 @@ impl SchemaValidator {
             return;
         }
         if value.is_null() {
-            // A blank permission looks empty, and would admit everybody as a missing one does.
-            if schema
-                .get("items")
-                .and_then(form)
-                .is_some_and(|(_, words)| words == ENTRY)
-            {
-                self.refuse(
-                    field,
-                    "nothing",
-                    "a list of entries; write [] for nobody, or [everybody]",
-                );
+            // Blank permissions look as if they admitted nobody, and would admit everybody as missing ones do.
+            if schema.pointer("/properties/read").is_some_and(is_permission) {
+                self.refuse(field, "nothing", format!("read, send and deploy, each {PERMISSION}"));
             } else if schema.get("nullable") != Some(&Value::Bool(true)) {
                 self.refuse(field, "nothing", describe_type(schema));
             }
@@ -288,6 +281,14 @@ fn short(text: &str) -> String {
     with_ellipsis(text, SHOWN_CHARACTERS_MAX)
 }
 
+/// Returns whether `schema` describes the list of a permission's entries.
+fn is_permission(schema: &Value) -> bool {
+    schema
+        .get("items")
+        .and_then(form)
+        .is_some_and(|(_, words)| words == ENTRY)
+}
+
 fn show(value: &Value) -> String {
     match value {
         Value::Null => "nothing".to_owned(),
@@ -304,6 +305,9 @@ fn describe_enum(variants: &[Value]) -> String {
 }
 
 fn describe_type(schema: &Value) -> String {
+    if is_permission(schema) {
+        return PERMISSION.to_owned();
+    }
     if let Some(variants) = schema.get("enum").and_then(Value::as_array) {
         return describe_enum(variants);
     }

@@ -9,7 +9,7 @@
 //! 5. `checkpoints` chooses the block of each group that each local agency trusts.
 //! 6. `signing` plans the signatures over the public data for other agencies.
 //! 7. `revocations` determines which revoked identities the nodes refuse.
-//! 8. `runtimes` computes the files, groups and peers of each local node.
+//! 8. `runtimes` computes the files, groups and peers of each local node, with the CA keys from `agency_keys`.
 //! 9. `desired` assembles the desired state, and the writes that lead to it.
 //! 10. `processes` finds the nodes to start, restart, suspend or stop, and [`decide`] selects those that may be
 //!     disrupted now.
@@ -17,6 +17,7 @@
 //! 12. `report` builds the statuses.
 
 mod accepted;
+mod agency_keys;
 mod bridges;
 mod bundle_gossip;
 mod checkpoints;

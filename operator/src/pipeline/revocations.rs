@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use althing_types::NodeId;
+use althing_types::{AgencyKeyHash, NodeId};
 
 use crate::controller::consortium::{ChainFacts, RevocationList};
 use crate::controller::node::NodeForm;
 use crate::controller::{Context, Outcome};
 use crate::genesis::GenesisDocument;
-use crate::name::{ConsortiumName, GroupName};
+use crate::name::{AgencyName, ConsortiumName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::status::{ObjectRef, abridge_list};
 
@@ -32,8 +32,8 @@ pub(crate) struct EnforcedRevocations {
 struct Sealer {
     /// The sealer's name in messages: its Node's name, or else its abbreviated nodeID.
     name: String,
-    /// The common name in the certificate of the sealer's agency, if known.
-    agency: Option<String>,
+    /// The name and the CA key of the sealer's agency, if known.
+    agency: Option<(AgencyName, AgencyKeyHash)>,
     /// The serial number of the sealer's certificate, if known.
     serial: Option<String>,
     /// The groups in which the node is a sealer.
@@ -62,17 +62,17 @@ fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedR
     }
     let listed = &consortium.revocations;
     // If no manifest gives a sealer's agency or certificate any more, a revocation might match that sealer.
-    let unknown = |what: fn(&Sealer) -> &Option<String>| sealers.values().find(|sealer| what(sealer).is_none());
-    if let Some(sealer) = unknown(|sealer| &sealer.agency).filter(|_| !listed.agencies.is_empty()) {
+    let unknown = |lacks: fn(&Sealer) -> bool| sealers.values().find(|sealer| lacks(sealer));
+    if let Some(sealer) = unknown(|sealer| sealer.agency.is_none()).filter(|_| !listed.agencies.is_empty()) {
         enforced.waiting.extend(
             listed
                 .agencies
                 .iter()
-                .map(|agency| unresolved(sealer, "agency", agency)),
+                .map(|agency| unresolved(sealer, "agency", &agency.to_string())),
         );
         enforced.list.agencies.clear();
     }
-    if let Some(sealer) = unknown(|sealer| &sealer.serial).filter(|_| !listed.serials.is_empty()) {
+    if let Some(sealer) = unknown(|sealer| sealer.serial.is_none()).filter(|_| !listed.serials.is_empty()) {
         enforced
             .waiting
             .extend(listed.serials.iter().map(|serial| unresolved(sealer, "serial", serial)));
@@ -84,8 +84,8 @@ fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedR
             revoked.push(format!("nodeID {}…", id.short()));
         }
         // Looks at `listed`, not at the shrinking `enforced.list`, so that every sealer of a revoked agency is reported.
-        if let Some(agency) = sealer.agency.as_ref().filter(|it| listed.agencies.contains(*it)) {
-            enforced.list.agencies.remove(agency);
+        if let Some((agency, key)) = sealer.agency.as_ref().filter(|(_, key)| listed.agencies.contains(key)) {
+            enforced.list.agencies.remove(key);
             revoked.push(format!("agency {agency}"));
         }
         if let Some(serial) = sealer.serial.as_ref().filter(|it| listed.serials.contains(*it)) {
@@ -169,7 +169,7 @@ fn sealer(outcomes: &Outcomes, id: NodeId) -> Sealer {
     };
     Sealer {
         name: known.map_or_else(|| format!("{}…", id.short()), |(name, _)| format!("Node {name}")),
-        agency: agency.map(|agency| agency.certificate.facts.common_name.clone()),
+        agency: agency.map(|agency| (agency.name.clone(), agency.certificate.facts.key_hash)),
         serial,
         groups: vec![],
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::Group;
 use jiff::{SignedDuration, Timestamp};
 
+use super::agency_keys::AgencyKeys;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::group::inventory;
 use crate::controller::group::{GroupFacts, has_another_genesis};
@@ -128,10 +129,12 @@ impl Outcomes {
         let mut own: Vec<_> = own.collect();
         own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
         let sealers = self.group_sealers(ctx);
+        let agency_keys = self.agency_keys(ctx);
         let mut runtimes = NodeRuntimes::new();
         let mut bytes = 0;
         for (name, facts, own) in own {
-            let mut runtime = check_size(bytes).and_then(|()| self.run(ctx, revocations, &sealers, name, facts, own));
+            let mut runtime =
+                check_size(bytes).and_then(|()| self.run(ctx, revocations, &sealers, &agency_keys, facts, own));
             if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
                 let groups = process.groups.iter().filter_map(|group| checkpoints.get(&group.name));
                 files.files.extend(groups.flat_map(|group| group.files(ctx, name)));
@@ -149,10 +152,11 @@ impl Outcomes {
         ctx: &Context<'_>,
         revocations: &RevocationsByConsortium,
         sealers: &[GroupSealers],
-        name: &NodeName,
+        agency_keys: &AgencyKeys,
         facts: &NodeFacts,
         own: &node::OwnNode,
     ) -> Outcome<NodeRuntime> {
+        let name = &facts.name;
         let not_ready = |text: String| Hold::pending(Reason::DependencyNotReady, text);
         let agency = self.agencies.get(&facts.agency).and_then(|agency| agency.as_ref().ok());
         let agency = agency.ok_or_else(|| not_ready(format!("Agency {} is not ready", facts.agency)))?;
@@ -175,7 +179,8 @@ impl Outcomes {
         let peers = self.peers(ctx, name, agency);
         let enforced = revocations.get(&agency.consortium).cloned().unwrap_or_default();
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
-        let files = node_files(facts, own, (chain, &enforced.list), &groups, &peers)?;
+        let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
+        let files = node_files(facts, own, (chain, &enforced.list), keys, &groups, &peers)?;
         let process = Process {
             namespace: ctx.manifests.namespace.clone(),
             node: name.clone(),

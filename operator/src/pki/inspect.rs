@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use althing_crypto::{CertifiedKey, Curve, VerifyError, verify_signed};
 use althing_types::genesis::Cryptography;
-use althing_types::{Address, B256, NodeId};
+use althing_types::{Address, AgencyKeyHash, B256, NodeId};
 use jiff::Timestamp;
 use serde::Serialize;
 use x509_parser::certificate::X509Certificate;
@@ -92,6 +92,9 @@ pub struct CertificateFacts {
     /// The public key, when it is an uncompressed point of secp256k1. Such a key is never a nodeID.
     #[serde(skip)]
     pub secp256k1_key: Option<NodeId>,
+    /// The hash of the public key, which identifies a certificate authority.
+    #[serde(skip)]
+    pub key_hash: AgencyKeyHash,
     /// The cryptographic edition of the public key: standard for P-256, SM for SM2, and `None` for any other key.
     pub cryptography: Option<Cryptography>,
     /// The first 1,024 DNS names and IPv4 addresses among the subject alternative names, in order.
@@ -239,7 +242,7 @@ pub fn trust_hash<'p>(pems: impl Iterator<Item = &'p str>) -> B256 {
         bytes.extend(u32::try_from(der.len()).unwrap_or(u32::MAX).to_be_bytes());
         bytes.extend(der);
     }
-    sha256_hex(&bytes).parse().unwrap_or_default()
+    sha256(&bytes).into()
 }
 
 fn blocks(text: &str) -> Result<Vec<Pem>, InspectError> {
@@ -304,6 +307,7 @@ fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
         is_ca: certificate.is_ca(),
         public_key: key.map(|(_, id)| id),
         secp256k1_key: secp256k1.and_then(|point| point.try_into().ok()).map(NodeId::new),
+        key_hash: AgencyKeyHash(sha256(&certificate.public_key().subject_public_key.data)),
         cryptography: key.map(|(cryptography, _)| cryptography),
         dns_names: names.iter().filter_map(|name| dns_name(name)).take(NAMES_MAX).collect(),
         governance_account: names.iter().find_map(|name| account_of(name)),
@@ -344,6 +348,10 @@ pub(super) fn identity_of(key: &[u8]) -> Option<(Cryptography, NodeId)> {
 
 /// Returns the SHA-256 hash of `bytes` in lower-case hex.
 pub(super) fn sha256_hex(bytes: &[u8]) -> String {
+    alloy_primitives::hex::encode(sha256(bytes))
+}
+
+fn sha256(bytes: &[u8]) -> [u8; 32] {
     let digest = ring::digest::digest(&ring::digest::SHA256, bytes);
-    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    B256::from_slice(digest.as_ref()).0
 }

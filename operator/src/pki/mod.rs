@@ -15,6 +15,7 @@
 //! ```
 
 pub mod crl;
+pub mod governance_proof;
 pub mod inspect;
 pub mod issue;
 pub mod key;

@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::{AgencyTrust, Attestation};
 use althing_types::B256;
 use serde::{Deserialize, Serialize};
 
-use crate::pki::{PrivateKey, signature};
+use crate::pki::{PrivateKey, governance_proof, signature};
 use crate::plan::Identity;
 
 /// The stored form of a key's latest signature over one object's public data.
@@ -29,6 +29,9 @@ pub struct AttestationRecord {
     /// quorum recoveries change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<String>,
+    /// For an agency's statement about itself, the governance account's signature over the key that has signed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub governance_proof: Option<String>,
 }
 
 impl AttestationRecord {
@@ -81,6 +84,12 @@ pub struct UnsignedStatement {
     pub checkpoint: Option<String>,
 }
 
+impl UnsignedStatement {
+    fn is_about_agency(&self) -> bool {
+        self.object.starts_with("Agency/")
+    }
+}
+
 /// An instruction to sign statements with one key, and to store the signatures with that key's existing attestations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -98,22 +107,35 @@ pub struct AttestationOrder {
 pub struct AttestationKeyError;
 
 impl AttestationOrder {
+    /// Returns the governance identity whose key [`Self::sign`] needs as well. There is one if an agency signs the
+    /// statement about itself.
+    pub fn governance_signer(&self) -> Option<Identity> {
+        match &self.signer {
+            Identity::AgencyCa(agency) if self.unsigned.iter().any(UnsignedStatement::is_about_agency) => {
+                Some(Identity::Governance(agency.clone()))
+            }
+            _ => None,
+        }
+    }
+
     /// Signs all statements with `key`, and returns the existing attestations updated with the new ones. The result is
-    /// deterministic.
+    /// deterministic. `governance` is the key of [`Self::governance_signer`].
     ///
     /// # Errors
     ///
     /// Fails if `key` is of a kind that cannot sign attestations.
-    pub fn sign(&self, key: &PrivateKey) -> Result<Attestations, AttestationKeyError> {
+    pub fn sign(&self, key: &PrivateKey, governance: Option<&PrivateKey>) -> Result<Attestations, AttestationKeyError> {
         let mut all = self.before.clone();
         for wanted in &self.unsigned {
             let signature = signature::sign(key, &wanted.message).ok_or(AttestationKeyError)?;
+            let governance = governance.filter(|_| wanted.is_about_agency());
             let attested = AttestationRecord {
                 sequence: wanted.sequence,
                 facts: wanted.facts,
                 signature: alloy_primitives::hex::encode(signature),
                 trust: wanted.trust.clone(),
                 checkpoint: wanted.checkpoint.clone(),
+                governance_proof: governance.and_then(|it| governance_proof::sign(it, &key.public())),
             };
             all.0.insert(wanted.object.clone(), attested);
         }

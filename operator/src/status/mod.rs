@@ -383,6 +383,9 @@ pub struct StatusFacts {
     /// that they present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
+    /// For an Agency, the governance account's signature over its CA key, in hex.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub governance_proof: Option<String>,
     /// The certificate of a local Agency's separate CA for RPC clients in PEM, if it has one. Clients use it to verify
     /// the nodes' RPC listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]

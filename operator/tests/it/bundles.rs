@@ -55,6 +55,7 @@ fn bundle(plan: &NamespacePlan) -> Vec<Value> {
     let external = json!({
         "certificate": of_agency.certificate,
         "governanceAccount": of_agency.governance_account.unwrap().to_string(),
+        "governanceProof": of_agency.governance_proof,
         "trust": of_agency.trust,
         "attestation": of_agency.attestation,
         "genesis": [{
@@ -216,7 +217,14 @@ fn a_bundle_that_lacks_any_of_its_signed_fields_is_not_accepted() {
     for (number, fields) in [
         (
             0,
-            ["certificate", "governanceAccount", "trust", "attestation"].as_slice(),
+            [
+                "certificate",
+                "governanceAccount",
+                "governanceProof",
+                "trust",
+                "attestation",
+            ]
+            .as_slice(),
         ),
         (1, &["nodeId", "address", "certificate", "attestation"]),
     ] {

@@ -433,7 +433,7 @@ fn siblings_keep_the_inside_address_when_one_is_advertised() {
 }
 
 #[test]
-fn consortium_stalls_alone_when_a_revoked_name_is_malformed() {
+fn consortium_stalls_alone_when_a_revoked_key_is_malformed() {
     let (all, mut edge) = running_in_cluster();
     assert_stays_in_force(&all, &mut edge, "Consortium/trade", |namespace| {
         let list = serde_json::json!({"sequence": 1, "agencies": ["nobody\n[rpc]"]});

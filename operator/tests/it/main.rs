@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
 mod accounts;
+mod agency_keys;
 mod backups;
 mod bridges;
 mod bundle_gossip;

@@ -127,7 +127,9 @@ fn a_text_that_yaml_reads_as_a_number_asks_for_quotation_marks() {
 #[test]
 fn blank_permission_is_refused_with_both_of_its_meanings() {
     for blank in [
-        "    permissions:\n      read:\n      # - agency/a\n",
+        "    permissions:\n      send: []\n      deploy: []\n      read:\n      # - agency/a\n",
+        "    permissions: {send: [], deploy: []}\n",
+        "    permissions:\n",
         "  agreed:\n    permissions:\n    - permission: read\n      change: 1\n      allow:\n",
     ] {
         check(&format!("{GROUP}{blank}"), &["write [] for nobody, or [everybody]"]);
@@ -137,7 +139,7 @@ fn blank_permission_is_refused_with_both_of_its_meanings() {
 #[test]
 fn entries_and_durations_are_explained_in_words() {
     for entry in ["bank-a", "0x70997970c51812dc3a010c7d01b50e0d17dc79c8"] {
-        let text = format!("{GROUP}    permissions: {{send: [{entry}]}}\n");
+        let text = format!("{GROUP}    permissions: {{read: [], send: [{entry}], deploy: []}}\n");
         check(&text, &["send[0]", "accepted: everybody, agency/NAME"]);
     }
     for step in ["2", "'2'"] {

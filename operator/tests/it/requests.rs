@@ -94,7 +94,7 @@ impl Fixture {
             "consortium": "trade",
             "external": {
                 "certificate": reported.certificate, "governanceAccount": reported.governance_account.unwrap().to_string(),
-                "attestation": reported.attestation, "requests": requests,
+                "governanceProof": reported.governance_proof, "attestation": reported.attestation, "requests": requests,
             },
         });
         let of_node = json!({

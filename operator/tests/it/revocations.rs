@@ -158,20 +158,22 @@ fn force_cuts_a_sealer_off_at_once() {
 #[test]
 fn a_revoked_agency_covers_its_nodes_once_none_of_them_seals() {
     let mut fixture = Fixture::new();
-    let plan = fixture.revoke(json!({"sequence": 1, "agencies": ["agency-b", "agency-d"]}));
+    let [b, d] = ["agency-b", "agency-d"].map(|it| fixture.edge.key_hash(it).to_string());
+    let plan = fixture.revoke(json!({"sequence": 1, "agencies": [b, d]}));
     let (truth, _, why) = reported(&plan);
     assert_eq!(truth, ConditionStatus::False);
     assert!(why.contains("Node node-3 is revoked (agency agency-b)"), "{why}");
     assert!(!why.contains("agency-d"), "it seals nowhere: {why}");
     let list = fixture.blacklist("node-0");
-    assert!(list.contains("agency-d") && !list.contains("agency-b"), "{list}");
+    assert!(list.contains(&d) && !list.contains(&b), "{list}");
 }
 
 #[test]
 fn revoked_agency_is_not_blocked_by_deleting_its_manifests() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
-    fixture.revoke(json!({"sequence": 1, "agencies": ["agency-c"]}));
+    let key = fixture.edge.key_hash("agency-c").to_string();
+    fixture.revoke(json!({"sequence": 1, "agencies": [key]}));
     assert_eq!(fixture.blacklist("node-0"), "");
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         drop(namespace.agencies.remove("agency-c"))
@@ -181,7 +183,7 @@ fn revoked_agency_is_not_blocked_by_deleting_its_manifests() {
     let (truth, _, why) = reported(&plan);
     assert_eq!(truth, ConditionStatus::False);
     assert!(
-        why.contains("agency-c is revoked") && why.contains("spec.revocations.force"),
+        why.contains(&format!("{key} is revoked")) && why.contains("spec.revocations.force"),
         "{why}"
     );
 }

@@ -197,7 +197,7 @@ fn revocation_list_is_signed_and_refused_when_altered() {
     let mut hub = MemoryEdge::default();
     let id = "ab".repeat(64);
     let list = format!(
-        "  revocations:\n    sequence: 3\n    nodeIds: [\"{id}\"]\n    agencies: [agency-x]\n    serials: [\"1f\"]\n"
+        "  revocations:\n    sequence: 3\n    nodeIds: [\"{id}\"]\n    agencies: [\"{id:.64}\"]\n    serials: [\"1f\"]\n"
     );
     let (steps, plan) = hub.converge(&registrar("", &list), "hub", now());
     assert!(
@@ -223,7 +223,7 @@ fn revocation_list_is_signed_and_refused_when_altered() {
     let changes: [fn(&mut Revocations); 6] = [
         |list| list.sequence += 1,
         |list| list.node_ids.clear(),
-        |list| list.agencies.push("agency-y".to_owned()),
+        |list| list.agencies.push("cd".repeat(32)),
         |list| list.serials[0] = "2f".to_owned(),
         |list| list.force = true,
         |list| list.signature = Some("0".repeat(128)),
@@ -269,10 +269,11 @@ fn external_d(external: &str) -> String {
 fn bundle_of_d(reported: &StatusFacts) -> String {
     let attestation = reported.attestation.as_ref().unwrap();
     external_d(&format!(
-        "    certificate: |\n{}    certificateSigningRequest: |\n{}    governanceAccount: \"{}\"\n    attestation: {{sequence: {}, signature: \"{}\"}}\n",
+        "    certificate: |\n{}    certificateSigningRequest: |\n{}    governanceAccount: \"{}\"\n    governanceProof: \"{}\"\n    attestation: {{sequence: {}, signature: \"{}\"}}\n",
         indent(reported.certificate.as_ref().unwrap(), 6),
         indent(reported.certificate_signing_request.as_ref().unwrap(), 6),
         reported.governance_account.unwrap(),
+        reported.governance_proof.as_ref().unwrap(),
         attestation.sequence,
         attestation.signature,
     ))

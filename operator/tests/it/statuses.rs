@@ -315,6 +315,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 checkpoints: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), "{}".to_owned())]),
                 attestations: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), attestation(until))]),
                 trust: Some(trust(hash)),
+                governance_proof: Some("ab".repeat(65)),
                 requests: BTreeMap::from([(AgencyName::new("agency-d").unwrap(), requests(until))]),
                 node_id: ids.0,
                 governance_account: Some(Address::from(account)),
@@ -428,6 +429,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             certificate_signing_request: all.certificate_signing_request,
             csr_fingerprint: all.csr_fingerprint,
             trust: all.trust,
+            governance_proof: all.governance_proof,
             attestation: all.attestation,
             ..none
         },

@@ -16,6 +16,7 @@ use althing_operator::plan::{
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::Cryptography;
 use althing_types::status::{CertificateStatus, GroupStatus, NodeStatus};
+use althing_types::{Address, AgencyKeyHash};
 use jiff::Timestamp;
 
 /// The resources of a pod whose manifest names none.
@@ -119,6 +120,25 @@ impl MemoryEdge {
         Ok(())
     }
 
+    /// The hash of an own agency's CA key.
+    pub(crate) fn key_hash(&self, agency: &str) -> AgencyKeyHash {
+        let found = &self.observed.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
+        inspect::first(found.certificate.as_ref().unwrap()).unwrap().key_hash
+    }
+
+    /// The CA keys that a node's `config.ini` assigns to governance accounts.
+    pub(crate) fn agency_keys(&self, name: &str) -> BTreeMap<Address, AgencyKeyHash> {
+        let at = FileRef {
+            node: node(name),
+            path: "config.ini".to_owned(),
+        };
+        let FileContent::Text(text) = &self.files[&at].content else {
+            panic!("config.ini is a text");
+        };
+        let config = althing_types::config::parse_node_config("config.ini", text).unwrap();
+        config.agency_keys.iter().map(|it| (it.account, it.key)).collect()
+    }
+
     /// The signature of an own agency over a statement.
     pub(crate) fn attestation(&self, agency: &str, statement: &Statement<'_>) -> Attestation {
         self.numbered(agency, statement, 1)
@@ -132,7 +152,7 @@ impl MemoryEdge {
             unsigned: vec![statement.unsigned(sequence)],
             signer: Identity::AgencyCa(agency.clone()),
         };
-        let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)]).unwrap();
+        let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)], None).unwrap();
         signed.0[&statement.object()].attestation()
     }
 
@@ -248,7 +268,8 @@ impl Apply for MemoryEdge {
             }
             Step::Attest(order) => {
                 let key = self.keys.get(&order.signer).ok_or_else(|| failed("no key"))?;
-                let record = order.sign(key).map_err(failed)?.to_text();
+                let governance = order.governance_signer().map(|it| &self.keys[&it]);
+                let record = order.sign(key, governance).map_err(failed)?.to_text();
                 self.identity(&order.signer).attestations = Some(record);
             }
             Step::RecordGenesis(record) => {

@@ -13,15 +13,21 @@ struct Identity {
 }
 
 fn identity(agency: &str) -> Identity {
+    issued_by(agency, &KeyPair::generate().unwrap())
+}
+
+/// A node's certificate, followed by its agency's.
+fn issued_by(agency: &str, agency_key: &KeyPair) -> Identity {
     let named = |name: &str| {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params
     };
-    let issuer = Issuer::new(named(agency), KeyPair::generate().unwrap());
+    let above = named(agency).self_signed(agency_key).unwrap().pem();
+    let issuer = Issuer::new(named(agency), agency_key);
     let key = KeyPair::generate().unwrap();
     Identity {
-        certificate: named("node").signed_by(&key, &issuer).unwrap().pem(),
+        certificate: named("node").signed_by(&key, &issuer).unwrap().pem() + &above,
         node_id: alloy_primitives::hex::encode(&key.public_key_raw()[1..]),
     }
 }
@@ -55,7 +61,13 @@ fn genesis(group: &str, consensus: &str, sealers: &[&Identity]) -> String {
 /// The standard edition on two hosts, each of one agency. Group 1 has three sealers and a fourth node; group 2 has one sealer and an
 /// allowlist.
 pub(crate) fn build_chain(folder: &Path, second_consensus: &str) {
-    let nodes = ["agencyA", "agencyA", "agencyB", "agencyB"].map(identity);
+    build_chain_of(folder, second_consensus, ["agencyA", "agencyB"]);
+}
+
+/// The same, with these common names for the two agencies.
+pub(crate) fn build_chain_of(folder: &Path, second_consensus: &str, agencies: [&str; 2]) {
+    let [a, b] = agencies.map(|name| (name, KeyPair::generate().unwrap()));
+    let nodes = [&a, &a, &b, &b].map(|(name, key)| issued_by(name, key));
     let first = genesis(
         "id=1\ntimestamp=1600000000123",
         "pbft",

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::fisco_folders::{build_chain, generator, write};
+use crate::fisco_folders::{build_chain, build_chain_of, generator, write};
 use crate::{Outcome, althing};
 
 const NODE: &str = "old/10.0.0.1/node1";
@@ -181,4 +181,22 @@ fn folder_without_nodes_and_full_output_are_refused() {
         "mine"
     );
     assert_eq!(fs::read_dir(folder.path().join("out")).unwrap().count(), 1);
+}
+
+#[test]
+fn agencies_of_one_name_are_told_apart_by_their_keys() {
+    let folder = tempfile::tempdir().unwrap();
+    build_chain_of(&folder.path().join("old"), "pbft", ["agency_cert"; 2]);
+    let seats = ["{agency: agency-cert, weight: 1}", "{agency: agency-cert-2, weight: 1}"];
+    assert_eq!(imported(folder.path(), &seats).matches("kind: Agency").count(), 2);
+}
+
+#[test]
+fn namesake_without_its_agencys_certificate_is_warned_of() {
+    let folder = tempfile::tempdir().unwrap();
+    build_chain(&folder.path().join("old"), "pbft");
+    let file = folder.path().join(NODE).join("conf/node.crt");
+    let chain = fs::read_to_string(&file).unwrap();
+    write(&file, chain.rsplit_once("-----BEGIN").unwrap().0);
+    assert!(import(folder.path()).err.contains("whose keys cannot be compared"));
 }

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency, ExternalNode, Group, Node};
 use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
+use althing_operator::controller::attestation::{
+    Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
+};
 use althing_operator::controller::claims::Claims;
 use althing_operator::controller::node::external_id;
 use althing_operator::manifest::NamespaceManifests;
@@ -114,6 +116,7 @@ impl Checks<'_> {
             self.check_trusted(&agency.spec.consortium, pem, &mut found);
             check_same_account(external, facts, &mut found);
         }
+        let certified = certificate.as_ref().and_then(|(_, facts)| facts.governance_account);
         let key = certificate.and_then(|(_, facts)| facts.key());
         check_same_key(known, key, &mut found);
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
@@ -123,7 +126,8 @@ impl Checks<'_> {
         if !is_first {
             let before = Baseline { key, newest };
             let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);
-            let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
+            let checked = check(FIELD, external.attestation.as_ref(), &statement, before)
+                .and_then(|()| check_account(external, certified, key));
             checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         }
         let checked = check_genesis(&external.genesis, key);

@@ -2,7 +2,7 @@
 
 use althing_operator::controller::attestation::Statement;
 use althing_operator::pki::key::KeyError;
-use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, inspect, issue};
+use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue};
 use althing_operator::plan::{
     AttestationOrder, Attestations, CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, PublicKey,
 };
@@ -78,14 +78,15 @@ impl Authority {
             before: Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };
-        let signed = order.sign(&self.key)?;
+        let signed = order.sign(&self.key, None)?;
         let attested = signed.0.get(&object).context("what was signed")?;
         Ok(json!(attested.attestation()))
     }
 
     /// Itself as somebody else's agency.
     pub(super) fn as_external(&self, name: &str) -> anyhow::Result<Value> {
-        let mut external = json!({"certificate": self.certificate});
+        let proof = governance_proof::sign(&governance_key()?, &self.key.public());
+        let mut external = json!({"certificate": self.certificate, "governanceProof": proof});
         let typed = serde_json::from_value(external.clone())?;
         external["attestation"] = self.attestation(&Statement::agency(name, CONSORTIUM, &typed))?;
         Ok(external)
@@ -112,6 +113,11 @@ fn key() -> Result<PrivateKey, KeyError> {
     PrivateKey::generate(KeyKind::P256, &mut entropy)
 }
 
+/// The governance key of every agency that cases make themselves.
+fn governance_key() -> Result<PrivateKey, KeyError> {
+    PrivateKey::generate(KeyKind::Secp256k1, &mut |bytes| bytes.fill(7))
+}
+
 fn entropy(bytes: &mut [u8]) {
     // Without randomness a key is refused, and the case fails.
     let _ = SystemRandom::new().fill(bytes);
@@ -127,7 +133,7 @@ fn order(role: Role, name: &str, dns_names: Vec<String>) -> anyhow::Result<Certi
         profile: Profile {
             role,
             organization: CONSORTIUM.to_owned(),
-            governance_account: (role == Role::Agency).then(|| [7; 20].into()),
+            governance_account: governance_key()?.public().account().filter(|_| role == Role::Agency),
         },
         common_name: name.to_owned(),
         not_before: now.checked_sub(SignedDuration::from_mins(5))?,

@@ -165,7 +165,8 @@ impl Scene {
             .await?
             .request_height()
             .await?;
-        let list = json!({"sequence": 1, "agencies": ["agency-b"]});
+        let key = b.text("agency/agency-b", "keyHash").await?;
+        let list = json!({"sequence": 1, "agencies": [key]});
         let registry = &self.registry;
         registry
             .amend("consortium.yaml", |spec| spec["revocations"] = list)

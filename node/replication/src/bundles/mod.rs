@@ -20,5 +20,5 @@ mod relay;
 mod tests;
 mod wire;
 
-pub use relay::{Certifier, PeerAgency, Refusal, Relay, TICK_MS};
+pub use relay::{Certifier, Refusal, Relay, TICK_MS};
 pub use wire::{AGENCIES_MAX, BUNDLE_BYTES_MAX, Bundle, Listed, Message};

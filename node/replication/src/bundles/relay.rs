@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B512;
 use althing_crypto::Suite;
-use althing_types::{B256, Bytes, NodeId};
+use althing_types::{AgencyKeyHash, B256, Bytes, NodeId};
 
 use super::wire::{AGENCIES_MAX, BUNDLE_BYTES_MAX, Bundle, Listed, Message};
 
@@ -21,10 +21,6 @@ pub(super) const CHECKS_MAX: usize = 4;
 /// Together with the limit of one bundle a second, it restrains an agency that keeps signing new ones.
 const BYTES_PER_MS: u64 = 4;
 const PAUSE_MIN_MS: u64 = 1_000;
-
-/// Identifies a peer's agency by the hash of the key that issued the peer's certificate. It is `None` for all peers
-/// whose certificates the consortium's root key issued directly.
-pub type PeerAgency = Option<[u8; 32]>;
 
 /// Verifies agency certificates against the consortium root certificates that the node trusts.
 pub trait Certifier {
@@ -65,7 +61,7 @@ struct Held {
 
 #[derive(Debug, Default)]
 struct Peer {
-    agency: PeerAgency,
+    agency: AgencyKeyHash,
     /// The sequence number and digest of the peer's bundle (signed certificates and addresses) for each agency key,
     /// from its last list and what it was sent since. It is `None` until the first list arrives, and no bundle is sent
     /// before then.
@@ -88,7 +84,7 @@ pub struct Relay {
     peers: BTreeMap<NodeId, Peer>,
     /// The number of bundles (agencies' signed certificates and addresses) verified in the current tick, by the agency
     /// of the peers that sent them.
-    checks: BTreeMap<PeerAgency, usize>,
+    checks: BTreeMap<AgencyKeyHash, usize>,
 }
 
 impl Relay {
@@ -148,7 +144,7 @@ impl Relay {
 
     /// Registers a peer that has connected or reconnected, so that it is sent our list of bundles (agencies' signed
     /// certificates and addresses). Its own list is kept, because that may have arrived before this event.
-    pub fn peer_up(&mut self, peer: NodeId, agency: PeerAgency) {
+    pub fn peer_up(&mut self, peer: NodeId, agency: AgencyKeyHash) {
         let known = self.peers.entry(peer).or_default();
         known.agency = agency;
         known.told = None;
@@ -163,7 +159,7 @@ impl Relay {
     /// Fails if the message is malformed or the bundle is rejected.
     pub fn receive(
         &mut self,
-        (peer, agency): (NodeId, PeerAgency),
+        (peer, agency): (NodeId, AgencyKeyHash),
         bytes: &[u8],
         certifier: &impl Certifier,
     ) -> Result<(), Refusal> {

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use alloy_primitives::B512;
 use althing_crypto::{NodeKey, StandardSuite, Suite};
-use althing_types::{B256, NodeId};
+use althing_types::{AgencyKeyHash, B256, NodeId};
 
 use super::relay::{CHECKS_MAX, REPEAT_MS};
 use super::*;
@@ -43,8 +43,8 @@ fn bundle(agency: u8, sequence: u64) -> Bundle {
 }
 
 /// A node, and an agency of its own.
-fn peer(number: usize) -> (NodeId, PeerAgency) {
-    (NodeId::new([number as u8; 64]), Some([number as u8; 32]))
+fn peer(number: usize) -> (NodeId, AgencyKeyHash) {
+    (NodeId::new([number as u8; 64]), AgencyKeyHash([number as u8; 32]))
 }
 
 fn numbers(relay: &Relay) -> Vec<(u8, u64)> {
@@ -185,7 +185,9 @@ fn peers_of_one_agency_take_turns() {
     relay.take(bundle(1, 1), &Chain).unwrap();
     for node in 1..=3 {
         let empty = Message::List(vec![]).encode();
-        relay.receive((peer(node).0, None), &empty, &Chain).unwrap();
+        relay
+            .receive((peer(node).0, AgencyKeyHash([255; 32])), &empty, &Chain)
+            .unwrap();
     }
     let sent = [1, 2, 3, 4].map(|tick| {
         let messages = relay.tick(tick * TICK_MS).into_iter();

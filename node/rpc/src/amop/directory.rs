@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_types::NodeId;
+use althing_types::{AgencyKeyHash, NodeId};
 
 use super::message::{Connection, RouterOutput, Sent};
-use super::quota::{Agency, Held, Quotas, Sender};
+use super::quota::{Held, Quotas, Sender};
 use super::topic::{Kind, Subscriber};
 use super::wire::PeerMessage;
 
@@ -57,7 +57,7 @@ pub(super) struct Subscription {
 
 #[derive(Debug)]
 struct Peer {
-    agency: Agency,
+    agency: AgencyKeyHash,
     topics: Topics,
     /// The number of topic list entries that are charged to this peer's quota.
     entries: usize,
@@ -192,7 +192,7 @@ impl Directory {
         self.peers.get(&node).map(|peer| Sender::Peer(node, peer.agency))
     }
 
-    pub(super) fn peer_up(&mut self, node: NodeId, agency: Agency) {
+    pub(super) fn peer_up(&mut self, node: NodeId, agency: AgencyKeyHash) {
         self.peers.entry(node).or_insert_with(|| Peer {
             agency,
             topics: Topics::default(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use althing_types::NodeId;
+use althing_types::{AgencyKeyHash, NodeId};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
@@ -117,8 +117,8 @@ impl Amop {
         work(router, self.started.elapsed(), outputs)
     }
 
-    /// Registers a connected peer. `agency` is the fingerprint of its agency's key; peers of one agency share a quota.
-    pub fn peer_up(&self, peer: NodeId, agency: Option<[u8; 32]>) {
+    /// Registers a connected peer. Peers of one agency share a quota.
+    pub fn peer_up(&self, peer: NodeId, agency: AgencyKeyHash) {
         self.with(|router, _, _| router.directory.peer_up(peer, agency));
     }
 

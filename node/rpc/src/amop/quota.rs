@@ -6,14 +6,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_types::NodeId;
+use althing_types::{AgencyKeyHash, NodeId};
 
 use super::message::Connection;
 use super::wire::TOPICS_MAX;
-
-/// The fingerprint of an agency's key, or `None` for nodes whose certificate was issued directly by the consortium's
-/// root.
-pub(super) type Agency = Option<[u8; 32]>;
 
 /// The burst allowance: a sender may run ahead of its rate limit by this much time.
 const BURST: Duration = Duration::from_secs(1);
@@ -22,7 +18,7 @@ const BURST: Duration = Duration::from_secs(1);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sender {
     Application(Connection),
-    Peer(NodeId, Agency),
+    Peer(NodeId, AgencyKeyHash),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,7 +27,7 @@ enum Account {
     Client(u64),
     AllApplications,
     Peer(NodeId),
-    Agency(Agency),
+    Agency(AgencyKeyHash),
 }
 
 impl Sender {

@@ -15,7 +15,6 @@ use super::reader::End;
 use crate::client::{Access, ClientRefusal, ClientRegistration, ListenerTls, LiveClients};
 use crate::connection::close_when_unread;
 use crate::limits::flow_control::FlowControl;
-use crate::limits::permits::ClientId;
 use crate::metrics::ConnectionRefusal;
 use crate::session::{ListenerContext, Session};
 
@@ -97,15 +96,13 @@ impl ChannelListener {
         let stream = stream.map_err(ClientRefusal::Handshake)?;
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
         let flow = Arc::new(FlowControl::default());
-        // Register before verifying: a revocation in between is then caught either here or by `LiveClients::recheck`.
-        let registration = self.clients.register(number, chain.to_vec(), Arc::clone(&flow));
-        let client = self.tls.client(chain)?;
-        let client_id = ClientId::Certificate(client.agency.clone(), client.name.clone());
+        let (client, registration) = self.clients.admit(&*self.tls, number, chain, Arc::clone(&flow))?;
+        let client_id = client.read().id();
         flow.unread.bind_client(&client_id, &context.unread);
         let session = Session {
             connection: number,
             client_id,
-            access: Access::Authenticated(Arc::new(client)),
+            access: Access::Authenticated(client),
             flow,
             transport: None,
             context,

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, Weak};
 
+use althing_types::AgencyKeyHash;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -15,8 +16,8 @@ pub(crate) enum ClientId {
     Local,
     /// All clients at one IPv4 address, or in one IPv6 /64 network, which typically belongs to one customer.
     Address(IpAddr),
-    /// The agency and the name of a client's certificate.
-    Certificate(String, String),
+    /// The key of a client's agency, and the name in the client's certificate.
+    Certificate(AgencyKeyHash, String),
 }
 
 impl ClientId {

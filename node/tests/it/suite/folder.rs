@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
+use althing_types::AgencyKeyHash;
 use althing_types::config::IdentityFiles;
 
 use super::edition;
@@ -87,6 +88,10 @@ impl Authority {
             params.unit = Some(role.to_owned());
             params.extended_key_usages = vec![Extended::ClientAuth];
         })
+    }
+
+    pub(crate) fn key_hash(&self) -> AgencyKeyHash {
+        self.0.key.hash()
     }
 
     pub(crate) fn pem(&self) -> &str {

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::{FlowLimits, PeerAddress};
 use crate::backup::BackupConfig;
 use crate::genesis::Cryptography;
-use crate::{AgencyKey, GroupId, NodeId};
+use crate::{AgencyKey, AgencyKeyHash, GroupId, NodeId};
 
 /// The configuration of a node. Paths are relative to the folder of `config.ini` unless they are absolute.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -211,8 +211,8 @@ impl Default for MetricsConfig {
 pub struct Blacklist {
     /// The refused nodes (`crl.N`).
     pub node_ids: BTreeSet<NodeId>,
-    /// The refused agencies, by the common name of their certificate (`agency.N`).
-    pub agencies: BTreeSet<String>,
+    /// The refused agencies, by the hash of their CA key (`agency.N`).
+    pub agencies: BTreeSet<AgencyKeyHash>,
     /// The serial numbers of refused certificates, in lower-case hex without leading zeros (`serial.N`).
     pub serials: BTreeSet<String>,
 }

@@ -206,7 +206,7 @@ fn metrics(s: &mut SectionVisitor<'_>, c: &mut MetricsConfig) -> Rows {
 #[rustfmt::skip]
 fn blacklist(s: &mut SectionVisitor<'_>, c: &mut Blacklist) -> Rows {
     s.list("crl", &mut c.node_ids, parsed(NODE_ID), "Refused nodes.")?;
-    s.list("agency", &mut c.agencies, parsed("the name of an agency"), "Refused agencies.")?;
+    s.list("agency", &mut c.agencies, parsed("the hash of an agency's CA key, 64 hex digits"), "Refused agencies.")?;
     s.list("serial", &mut c.serials, Syntax::new("a certificate serial of at most 40 hex digits", read_serial), "Refused certificates.")
 }
 

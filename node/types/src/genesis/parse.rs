@@ -247,13 +247,18 @@ fn read_seat(text: &str) -> Option<Seat> {
     })
 }
 
+/// Reads `[permissions]`. The section needs all three keys, so that a forgotten one does not admit everybody.
 fn read_permissions(mut section: SectionReader) -> Result<Permissions, IniError> {
     let mut permissions = Permissions::default();
+    if !section.is_present() {
+        return Ok(permissions);
+    }
     for permission in Permission::ALL {
-        let accepted = "nobody, or up to 128 entries with commas between them (docs/permissions.md)";
+        let accepted = "everybody, nobody, or up to 128 entries with commas between them (docs/permissions.md)";
         let read = |text: &str| Grantees::parse(permission, text).ok();
         let grantees = section.optional(&[permission.as_str()], accepted, read)?;
-        permissions.set(permission, grantees.unwrap_or_default());
+        let grantees = grantees.ok_or_else(|| section.missing(permission.as_str(), accepted))?;
+        permissions.set(permission, grantees);
     }
     section.finish()?;
     Ok(permissions)

@@ -2,6 +2,7 @@
 
 use super::{ConsensusKind, EvmHash, Genesis, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, StateKind};
 use crate::ini_file::{IniWriter, thousandths_text};
+use crate::permissions::Permission;
 
 /// Writes a `group.N.genesis` that [`super::parse_genesis`] reads back to the same value.
 pub fn render_genesis(genesis: &Genesis) -> String {
@@ -43,8 +44,8 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     }
     if genesis.permissions.stated().next().is_some() {
         ini.section("permissions");
-        for (permission, grantees) in genesis.permissions.stated() {
-            ini.plain(permission.as_str(), grantees);
+        for permission in Permission::ALL {
+            ini.plain(permission.as_str(), genesis.permissions.get(permission));
         }
     }
     if !genesis.accounts.is_empty() {

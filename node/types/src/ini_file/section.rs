@@ -33,6 +33,11 @@ pub struct SectionReader {
 }
 
 impl SectionReader {
+    /// Returns whether the file has the section's header, even without any key.
+    pub(crate) const fn is_present(&self) -> bool {
+        self.section.line > 0
+    }
+
     /// Removes a key and parses its value with `read`, or returns `None` if the key is missing. `keys` has the current
     /// name, followed by older aliases. `accepted` describes the valid values in errors.
     ///

@@ -7,6 +7,7 @@ use althing_types::config::{
 };
 use althing_types::genesis::Cryptography;
 use althing_types::ini_file::is_plain_value;
+use althing_types::{Address, AgencyKey, AgencyKeyHash};
 use proptest::prelude::*;
 
 fn text() -> impl Strategy<Value = String> {
@@ -79,7 +80,14 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
                 config.rpc.default_group = rest.3.map(|id| id.try_into().unwrap());
                 config.p2p.nodes = nodes;
                 config.blacklist.node_ids = black;
-                config.blacklist.agencies = origins.into_iter().collect();
+                for key in origins
+                    .iter()
+                    .map(|it| AgencyKeyHash(alloy_primitives::keccak256(it).0))
+                {
+                    config.blacklist.agencies.insert(key);
+                    let account = Address::from_word(key.0.into());
+                    config.agency_keys.insert(AgencyKey { account, key });
+                }
                 config.blacklist.serials.insert(serial);
                 config.chain.id = rest.0;
                 config.chain.cryptography = if rest.1 {
@@ -217,7 +225,7 @@ fn old_section_names_and_the_seeds_keys_are_read() {
     let id = "ab".repeat(64);
     let text = format!(
         "[rpc]\nlisten_ip=10.0.0.1\n[p2p]\nsm_ssl=false\nnodes_path=./\nnodes_file=peers.json\n[crl]\ncrl.0={id}\n\
-         agency.0=agency-b\nserial.0=00:0A:1b\n[cal]\ncal.0={}\n[secure]\nkey=other.key\n",
+         agency.0={id:.64}\nserial.0=00:0A:1b\n[cal]\ncal.0={}\n[secure]\nkey=other.key\n",
         id.to_uppercase()
     );
     let config = parse_node_config("config.ini", &text).unwrap();

@@ -303,3 +303,23 @@ fn a_difference_is_named_by_field() {
         ]
     );
 }
+
+#[test]
+fn section_of_permissions_needs_all_three_keys() {
+    let head = format!(
+        "[consensus]\nconsensus_type=pbft\nnode.0={}\n[group]\nid=1\ntimestamp=1767225600000\n[committee]\nseat.0=0x{:040}:1\n[permissions]\n",
+        node_id([1; 32]),
+        1
+    );
+    let parse = |keys: &str| parse_genesis("group.1.genesis", &format!("{head}{keys}"));
+    let all = "read=everybody\nsend=nobody\ndeploy=everybody\n";
+    assert!(render_genesis(&parse(all).unwrap()).contains("read=everybody"));
+    for keys in [
+        "",
+        "send=nobody\ndeploy=nobody\n",
+        "read=\nsend=nobody\ndeploy=nobody\n",
+    ] {
+        let error = parse(keys).unwrap_err().to_string();
+        assert!(error.contains("read") && error.contains("everybody, nobody"), "{error}");
+    }
+}

@@ -125,10 +125,16 @@ impl<'a> Signer<'a> {
     pub(super) async fn attest(&self, order: &AttestationOrder) -> Result<String, WriteError> {
         let what = format!("attest for {}", order.signer);
         let key = self.key(&what, &order.signer).await?;
-        let record = order.sign(&key).map_err(|error| WriteError::Missing {
-            what,
-            why: error.to_string(),
-        })?;
+        let governance = match order.governance_signer() {
+            Some(identity) => Some(self.key(&what, &identity).await?),
+            None => None,
+        };
+        let record = order
+            .sign(&key, governance.as_deref())
+            .map_err(|error| WriteError::Missing {
+                what,
+                why: error.to_string(),
+            })?;
         Ok(record.to_text())
     }
 

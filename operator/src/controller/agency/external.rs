@@ -119,6 +119,7 @@ fn accepted(
         governance_account,
         is_own: false,
         client_authority: None,
+        governance_proof: external.and_then(|external| external.governance_proof.clone()),
         attestation: external.and_then(|external| external.attestation.clone()),
         genesis: external.map(|external| external.genesis.clone()).unwrap_or_default(),
         requests: external.map(|external| external.requests.clone()).unwrap_or_default(),
@@ -152,6 +153,7 @@ fn check_attested(
         let before = Baseline { key, newest };
         let statement = Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
         attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
+        attestation::check_account(external, certificate.facts.governance_account, key)?;
     }
     attestation::check_genesis(&external.genesis, key)?;
     let owner = |node: &str| Some(ctx.manifests.nodes.get(node)?.spec.agency.as_str());
@@ -187,6 +189,7 @@ pub(super) fn in_force(
         governance_account,
         is_own: false,
         client_authority: None,
+        governance_proof: known.and_then(|facts| facts.governance_proof.clone()),
         attestation: known.and_then(|facts| facts.attestation.clone()),
         genesis: vec![],
         requests: vec![],

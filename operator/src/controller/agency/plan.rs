@@ -45,6 +45,9 @@ pub struct AgencyFacts {
     /// The certificate of the separate authority for RPC clients. Only local agencies of the SM (Chinese cryptography)
     /// edition have one ([`crate::clients`]).
     pub client_authority: Option<Certificate>,
+    /// The governance account's signature over an external agency's key, as the agency states it. `None` for a local
+    /// agency.
+    pub governance_proof: Option<String>,
     /// The newest accepted signature of an external agency over its public data. `None` for a local agency.
     pub attestation: Option<Attestation>,
     /// The genesis hashes that an external agency has signed, all verified. Empty for a local agency.
@@ -104,6 +107,7 @@ pub fn plan(
                 governance_account: keys.governance_account,
                 is_own: true,
                 client_authority,
+                governance_proof: None,
                 attestation: None,
                 genesis: vec![],
                 requests: vec![],

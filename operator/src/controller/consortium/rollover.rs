@@ -186,13 +186,18 @@ impl<'a> Members<'a> {
         let agencies = ctx.manifests.agencies.iter();
         let agencies = agencies.filter(|(_, agency)| agency.spec.consortium == consortium.name.as_str());
         let waived = |agency: &AgencyName| consortium.waivers.get(agency).is_some_and(|until| ctx.now < *until);
-        let revoked = |agency: &AgencyName| consortium.revocations.agencies.contains(agency.as_str());
-        for (name, agency) in agencies.filter(|(name, _)| !waived(name) && !revoked(name)) {
+        for (name, agency) in agencies.filter(|(name, _)| !waived(name)) {
             let external = agency.spec.external.as_ref();
             let issued = ctx.identity(&Identity::AgencyCa(name.clone()));
             let issued = issued.and_then(|issued| issued.certificate.as_deref());
             let stated = external.and_then(|external| external.certificate.as_deref());
             let certificate = stated.or(issued).and_then(|pem| Certificate::read(pem).ok());
+            if certificate
+                .as_ref()
+                .is_some_and(|it| consortium.revocations.has_agency(it))
+            {
+                continue;
+            }
             let stated = external.zip(certificate.as_ref());
             let stated = stated.filter(|(_, certificate)| is_under(certificate, chains));
             let stated =

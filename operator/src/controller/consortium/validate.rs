@@ -4,9 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{Consortium, ManagedRegistrar, Registrar, Revocations};
-use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
-use althing_types::ini_file::is_plain_value;
+use althing_types::{AgencyKeyHash, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::certificate::Certificate;
@@ -70,10 +69,17 @@ pub enum RegistrarMode {
 pub struct RevocationList {
     /// The nodeIDs of revoked nodes.
     pub node_ids: BTreeSet<NodeId>,
-    /// The revoked agencies, identified by the common name of their certificate.
-    pub agencies: BTreeSet<String>,
+    /// The revoked agencies, identified by the hash of their CA key.
+    pub agencies: BTreeSet<AgencyKeyHash>,
     /// The serial numbers of revoked certificates, in lower-case hex without leading zeros.
     pub serials: BTreeSet<String>,
+}
+
+impl RevocationList {
+    /// Returns whether the key in an agency's certificate is revoked.
+    pub fn has_agency(&self, certificate: &Certificate) -> bool {
+        self.agencies.contains(&certificate.facts.key_hash)
+    }
 }
 
 /// Validates a Consortium's spec. Fails with a `Hold::Stalled` that names the invalid field.
@@ -224,21 +230,18 @@ fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
 /// Parses a revocation list and verifies that one of the `trusted` root CA keys has signed it. No signature is needed
 /// in the namespace that runs the root CA, where `is_own` is true.
 fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) -> Outcome<RevocationList> {
-    // Each name is written into every node's config.ini.
-    if let Some(name) = list.agencies.iter().find(|name| !is_plain_value(name)) {
-        return Err(Hold::field(
-            "spec.revocations.agencies",
-            format!("{name:?}"),
-            "the common name of an agency's certificate",
-        ));
-    }
+    let agencies = list.agencies.iter().map(|hash| {
+        let accepted = "the status.keyHash of an Agency, 64 hex digits";
+        hash.parse::<AgencyKeyHash>()
+            .map_err(|_| Hold::field("spec.revocations.agencies", format!("{hash:?}"), accepted))
+    });
     let node_ids = list.node_ids.iter().map(|id| {
         id.parse::<NodeId>()
             .map_err(|error| Hold::field("spec.revocations.nodeIds", error, "128 hex digits each"))
     });
     let revocations = RevocationList {
         node_ids: node_ids.collect::<Outcome<_>>()?,
-        agencies: list.agencies.iter().cloned().collect(),
+        agencies: agencies.collect::<Outcome<_>>()?,
         serials: list
             .serials
             .iter()
@@ -272,7 +275,7 @@ pub fn revocations_message(given: &Revocations, list: &RevocationList) -> Vec<u8
     let node_ids = list.node_ids.iter().map(ToString::to_string);
     let groups: [Vec<String>; 3] = [
         node_ids.collect(),
-        list.agencies.iter().cloned().collect(),
+        list.agencies.iter().map(ToString::to_string).collect(),
         list.serials.iter().cloned().collect(),
     ];
     let mut message = [REVOCATIONS_TAG, &given.sequence.to_be_bytes(), &[u8::from(given.force)]].concat();

@@ -42,6 +42,7 @@ impl From<&AgencyStatus> for StatusFacts {
             certificate_signing_request: status.certificate_signing_request.clone(),
             csr_fingerprint: status.csr_fingerprint.clone(),
             trust: status.trust.clone(),
+            governance_proof: status.governance_proof.clone(),
             bundle: status.bundle,
             source: status.source,
             asks: status.requests.clone(),

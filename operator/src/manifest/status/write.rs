@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use crate::governance::Change;
 use crate::name::AgencyName;
+use crate::pki::inspect;
 use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
 
 /// The maximum size of a PEM field that the status schemas accept, in bytes.
@@ -62,6 +63,11 @@ impl From<&StatusFacts> for AgencyStatus {
             governance_account: facts.governance_account.map(|account| account.to_string()),
             certificate_not_after: not_after(facts),
             trust: facts.trust.clone(),
+            governance_proof: facts.governance_proof.clone(),
+            key_hash: facts
+                .certificate
+                .as_deref()
+                .and_then(|pem| Some(inspect::first(pem).ok()?.key_hash.to_string())),
             bundle: facts.bundle,
             source: facts.source,
             requests: facts.asks.clone(),

@@ -195,7 +195,7 @@ impl Arrival<'_> {
         let chain = outcomes.chains.get(consortium).and_then(|chain| chain.as_ref().ok());
         let chain = chain.ok_or_else(|| Rejection::ConsortiumNotReady(consortium.clone()))?;
         check_certificate(self.ctx, chain, self.certificate)?;
-        if declared.is_none() && chain.consortium.revocations.agencies.contains(self.name.as_str()) {
+        if declared.is_none() && chain.consortium.revocations.has_agency(self.certificate) {
             return Err(Rejection::Revoked);
         }
         let before = before.map(|(_, contents)| contents);
@@ -243,6 +243,7 @@ impl Arrival<'_> {
         let newest = before.and_then(|it| it.facts.attestation.as_ref());
         let statement = Statement::agency(name, contents.consortium.as_str(), facts);
         attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest })?;
+        attestation::check_account(facts, certified, key)?;
         attestation::check_genesis(&facts.genesis, key)?;
         let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
         attestation::check_requests(name, &facts.requests, key, owner)?;

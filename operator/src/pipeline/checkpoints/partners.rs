@@ -97,7 +97,7 @@ fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &Ag
     let signed = agency.genesis.iter().find(|it| it.group == group.group.name.as_str())?;
     let file = CheckpointFile::parse(signed.checkpoint.as_deref()?).ok()?;
     let chain = outcomes.chains.get(&agency.consortium)?.as_ref().ok()?;
-    let is_revoked = chain.consortium.revocations.agencies.contains(agency.name.as_str());
+    let is_revoked = chain.consortium.revocations.has_agency(&agency.certificate);
     if is_revoked || agency.consortium != group.group.consortium || file.genesis != group.genesis.hash {
         return None;
     }

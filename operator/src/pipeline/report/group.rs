@@ -128,7 +128,7 @@ impl StatusContext<'_> {
             .permissions
             .iter()
             .find(|it| it.permission == PermissionName::Read);
-        let initial = || spec.genesis.permissions.as_ref()?.read.as_ref();
+        let initial = || spec.genesis.permissions.as_ref().map(|it| &it.read);
         let in_force = on_chain.map(|it| &it.allow).or_else(initial);
         let declared = spec.agreed.iter().flat_map(|agreed| &agreed.permissions);
         let declared = declared.filter(|it| it.permission == PermissionName::Read);

@@ -250,22 +250,19 @@ impl StatusContext<'_> {
                 facts.certificate = Some(agency.certificate.pem.clone());
                 facts.client_authority = authority.map(|certificate| certificate.pem.clone());
                 facts.certificate_not_after = end;
-                let signed = if agency.is_own {
-                    self.signed.agencies.get(name).cloned()
-                } else {
-                    agency.attestation.clone().map(|it| (it, None))
-                };
-                // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
-                if let Some((attestation, trust)) = signed {
-                    facts.attestation = Some(attestation);
-                    facts.trust = trust;
+                if !agency.is_own {
+                    facts.governance_proof.clone_from(&agency.governance_proof);
+                    facts.attestation = agency.attestation.clone().or_else(|| facts.attestation.take());
+                    facts.trust = None;
                 }
             }
-            Err(_) => {
-                found.push(Self::no_certificate());
-                let of_applicant = self.signed.agencies.get(name).map(|(it, _)| it.clone());
-                facts.attestation = of_applicant.or_else(|| facts.attestation.take());
-            }
+            Err(_) => found.push(Self::no_certificate()),
+        }
+        // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
+        if let Some(record) = self.signed.agencies.get(name) {
+            facts.attestation = Some(record.attestation());
+            facts.governance_proof.clone_from(&record.governance_proof);
+            facts.trust.clone_from(&record.trust);
         }
         self.status(object, found, facts)
     }

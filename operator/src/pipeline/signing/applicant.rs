@@ -44,6 +44,7 @@ impl Outcomes {
             certificate: None,
             certificate_signing_request: Some(found.request.clone()?),
             governance_account: Some(agency.governance_account.to_string()),
+            governance_proof: None,
             trust: None,
             attestation: None,
             genesis: vec![],
@@ -53,7 +54,8 @@ impl Outcomes {
         let known = ctx.facts(&ObjectRef::Agency(name.clone()));
         let statement = Statement::agency(name.as_str(), &spec.consortium, &external);
         let attestation = signing.attest(&statement, known.and_then(|facts| facts.attestation.as_ref()));
-        signed.agencies.extend(attestation.map(|it| (name.clone(), (it, None))));
+        let record = attestation.and_then(|_| signing.last(&statement.object()));
+        signed.agencies.extend(record.map(|it| (name.clone(), it.clone())));
         for node in self.validated_nodes.values().filter(|node| node.agency == *name) {
             if let (NodeForm::Own(own), Some(id)) = (&node.form, self.node_ids.get(&node.name)) {
                 let external = ExternalNode {

@@ -114,7 +114,7 @@ fn contents(
     signed: &Signatures,
 ) -> Option<Contents> {
     let name = &agency.name;
-    let (attestation, trust) = signed.agencies.get(name)?.clone();
+    let record = signed.agencies.get(name)?;
     let nodes = outcomes.nodes.values().flatten().filter(|node| node.agency == *name);
     let nodes = nodes.filter_map(|node| {
         let external = ExternalNode {
@@ -143,8 +143,9 @@ fn contents(
         certificate: Some(agency.certificate.pem.clone()),
         certificate_signing_request: ctx.identity(&Identity::AgencyCa(name.clone()))?.request.clone(),
         governance_account: Some(agency.governance_account.to_string()),
-        trust,
-        attestation: Some(attestation),
+        governance_proof: record.governance_proof.clone(),
+        trust: record.trust.clone(),
+        attestation: Some(record.attestation()),
         genesis: genesis.take(GROUPS_MAX).collect(),
         requests: requests.take(GROUPS_MAX).collect(),
     };

@@ -11,9 +11,7 @@ mod trust;
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{
-    AgencyTrust, Attestation, ExternalAgency, ExternalNode, Revocations, ServiceType, SignedRequests,
-};
+use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, Revocations, ServiceType, SignedRequests};
 use althing_types::Address;
 use althing_types::config::PeerAddress;
 
@@ -27,7 +25,7 @@ use crate::controller::node::{NodeFacts, OwnNode, OwnNodeSpec};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
-use crate::plan::{Identity, ProcessState};
+use crate::plan::{AttestationRecord, Identity, ProcessState};
 use crate::status::ObjectRef;
 
 /// The maximum total size of the checkpoints (trusted blocks) that one agency signs, so that its bundle of public data
@@ -38,8 +36,9 @@ const CHECKPOINT_BYTES_MAX: usize = 48 << 10;
 /// not yet made are absent.
 #[derive(Debug, Default)]
 pub(crate) struct Signatures {
-    /// Each local agency's attestation of itself, with the signed report of which certificates its nodes trust.
-    pub(crate) agencies: BTreeMap<AgencyName, (Attestation, Option<AgencyTrust>)>,
+    /// Each local agency's attestation of itself, with the proof of its account and the signed report of which
+    /// certificates its nodes trust.
+    pub(crate) agencies: BTreeMap<AgencyName, AttestationRecord>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
     /// The attestations of genesis hashes, each with the checkpoint (trusted block) that it covers.
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
@@ -212,6 +211,7 @@ fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Attestatio
         certificate: Some(agency.certificate.pem.clone()),
         certificate_signing_request: identity.and_then(|found| found.request.clone()),
         governance_account: Some(agency.governance_account.to_string()),
+        governance_proof: None,
         trust: None,
         attestation: None,
         genesis: vec![],
@@ -221,9 +221,16 @@ fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Attestatio
     let statement = Statement::agency(agency.name.as_str(), agency.consortium.as_str(), &external);
     let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let attestation = signing.attest(&statement, known.and_then(|facts| facts.attestation.as_ref()));
-    signed
-        .agencies
-        .extend(attestation.map(|it| (agency.name.clone(), (it, external.trust))));
+    let record = attestation.and_then(|_| signing.last(&statement.object()));
+    signed.agencies.extend(record.map(|it| {
+        (
+            agency.name.clone(),
+            AttestationRecord {
+                trust: external.trust,
+                ..it.clone()
+            },
+        )
+    }));
 }
 
 fn sign_node(

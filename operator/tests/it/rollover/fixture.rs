@@ -7,7 +7,7 @@ use althing_crds::v1alpha1::AgencyTrust;
 use althing_operator::controller::attestation::Statement;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, ChainKeyName, ConsortiumName, NodeName};
-use althing_operator::pki::{IssuerMaterial, Profile, Role, inspect, issue, trust_hash};
+use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue, trust_hash};
 use althing_operator::plan::{CertificateOrder, FileContent, FileRef, Identity, IssueReason, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
@@ -177,9 +177,12 @@ impl Fixture {
     /// A fifth agency with its node elsewhere, certified by this chain key, as its bundle says it.
     pub(super) fn agency_e(&mut self, number: u16) {
         let certificate = self.certify_e(number);
+        let kind = self.edge.keys[&Identity::Governance(AgencyName::new("agency-a").unwrap())].kind();
+        let governance = PrivateKey::generate(kind, &mut |bytes| bytes.fill(7)).unwrap();
+        let proof = governance_proof::sign(&governance, &inspect::first(&certificate).unwrap().key().unwrap());
         let agency = json!({
             "apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {"name": "agency-e", "namespace": "trade"},
-            "spec": {"consortium": "trade", "external": {"certificate": certificate, "governanceAccount": format!("0x{}", "7".repeat(40))}},
+            "spec": {"consortium": "trade", "external": {"certificate": certificate, "governanceAccount": governance.public().account(), "governanceProof": proof}},
         });
         let external = json!({
             "apiVersion": "althing.dev/v1alpha1", "kind": "Node", "metadata": {"name": "node-e", "namespace": "trade"},

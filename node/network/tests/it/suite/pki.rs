@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use althing_crypto::{Curve, SM2_ID, SmSuite, StandardSuite, Suite};
 use althing_network::{PemText, TlsEdition};
-use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
+use althing_types::{AgencyKeyHash, NodeId};
 use p256::ecdsa::signature::Signer as _;
 use p256::pkcs8::{EncodePrivateKey as _, LineEnding};
 use rustls::crypto::CryptoProvider;
@@ -116,6 +116,12 @@ impl Key {
             Curve::P256 => self.p256().public_key().to_sec1_bytes().to_vec(),
             Curve::Sm2 => self.sm2().public_key().to_sec1_bytes().to_vec(),
         }
+    }
+
+    /// The hash that identifies this key if it is an agency's.
+    pub(crate) fn hash(&self) -> AgencyKeyHash {
+        let digest = ring::digest::digest(&ring::digest::SHA256, &self.point());
+        AgencyKeyHash(digest.as_ref().try_into().unwrap())
     }
 
     pub(crate) fn serialize_pem(&self) -> String {

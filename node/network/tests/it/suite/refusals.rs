@@ -259,7 +259,7 @@ async fn a_blacklisted_node_id_is_refused_even_when_it_is_whitelisted() {
 #[tokio::test]
 async fn a_node_of_a_blacklisted_agency_is_refused() {
     let (root, agency, files, mut wanted) = parties();
-    wanted.lists.blacklist.agencies.insert("agency-a".to_owned());
+    wanted.lists.blacklist.agencies.insert(agency.key.hash());
     listed(root, agency, files, wanted, RefusalReason::Blacklisted).await;
 }
 

@@ -52,10 +52,12 @@ fn identity_is_the_key_and_agency_is_the_name_below_root() {
 #[test]
 fn blacklisted_agency_is_refused_despite_intermediates() {
     let root = chain("trade");
-    let files = root.agency("agency-a").agency("site-1").node("node-0");
-    for name in ["agency-a", "site-1"] {
+    let agency = root.agency("agency-a");
+    let site = agency.agency("site-1");
+    let files = site.node("node-0");
+    for authority in [&agency, &site] {
         let mut lists = Lists::default();
-        lists.blacklist.agencies.insert(name.to_owned());
+        lists.blacklist.agencies.insert(authority.key.hash());
         let refusal = verify_peer(&ders(&files), &trust(&[&root]), &lists, now(), Direction::Outbound).unwrap_err();
         assert_eq!(
             (refusal.reason, refusal.node_id),
@@ -214,7 +216,7 @@ fn a_client_of_another_chain_or_on_the_blacklist_is_refused() {
     assert_eq!(reason(&foreign, &Blacklist::default()), RefusalReason::ForeignChain);
     let own = client(&agency, "admin");
     let agencies = Blacklist {
-        agencies: ["agency-a".to_owned()].into(),
+        agencies: [agency.key.hash()].into(),
         ..Blacklist::default()
     };
     let node_ids = Blacklist {
@@ -244,4 +246,42 @@ fn agency_has_one_share_when_its_nodes_have_several_issuers() {
     let agency = root.agency("agency-a");
     assert_eq!(key(&agency), key(&agency.agency("site-1")));
     assert_ne!(key(&agency), key(&root.agency("agency-a")));
+}
+
+#[test]
+fn blacklist_follows_the_key_of_an_agency_and_not_its_name() {
+    let root = chain("trade");
+    let agency = root.agency("agency-a");
+    let blacklist = Blacklist {
+        agencies: [agency.key.hash()].into(),
+        ..Blacklist::default()
+    };
+    let admits =
+        |issuer: &Authority| verify_client(&ders(&client(issuer, "sdk")), &trust(&[&root]), &blacklist, now()).is_ok();
+    assert!(admits(&root.agency("agency-a")));
+    assert!(!admits(&root.agency_for("renamed", agency.key.clone(), |_| {})));
+}
+
+#[test]
+fn root_cannot_make_a_client_of_another_agency() {
+    let root = chain("trade");
+    let next_root = chain("trade");
+    let victim = root.agency("agency-a");
+    let key_of = |files: &NodeFiles| {
+        let identity = verify_client(&ders(files), &trust(&[&root, &next_root]), &Blacklist::default(), now());
+        identity.ok().map(|it| it.agency_key)
+    };
+    let renewed = next_root.agency_for("renamed", victim.key.clone(), |_| {});
+    for issuer in [&victim, &renewed, &victim.agency("site-1")] {
+        assert_eq!(key_of(&client(issuer, "sdk")), Some(victim.key.hash()));
+    }
+    assert_eq!(key_of(&client(&root, "sdk")), Some(root.key.hash()));
+    let namesake = root.agency("agency-a");
+    let deeper = root.agency("other").agency("agency-a");
+    let over_public_key = root.agency_with("agency-a", |params| params.spki = Some(victim.key.spki()));
+    for forger in [&root, &namesake, &deeper, &over_public_key] {
+        let mut forged = client(forger, "sdk");
+        forged.certificate.push_str(&victim.pem);
+        assert_ne!(key_of(&forged), Some(victim.key.hash()));
+    }
 }

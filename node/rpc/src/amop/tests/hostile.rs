@@ -111,7 +111,7 @@ fn nodes_of_an_agency_share_a_quota_of_topics() {
     let mut router = Router::new(node(0), [0; 32]);
     let mut lines = Lines::default();
     let taken = [(1, 1), (2, 1), (3, 1), (4, 2)].map(|(peer, agency)| {
-        router.directory.peer_up(node(peer), Some([agency; 32]));
+        router.directory.peer_up(node(peer), AgencyKeyHash([agency; 32]));
         router.on_peer(node(peer), list(TOPICS_MAX), Duration::ZERO, &mut lines);
         !router.directory.listed(&node(peer)).is_empty()
     });

@@ -7,7 +7,7 @@ mod public;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use althing_types::NodeId;
+use althing_types::{AgencyKeyHash, NodeId};
 use bytes::Bytes;
 
 use super::hub::TICK;
@@ -77,7 +77,7 @@ impl Nodes {
         let router = |own: usize| {
             let mut router = Router::new(node(own), [own as u8; 32]);
             for peer in (0..3).filter(|peer| *peer != own) {
-                router.directory.peer_up(node(peer), Some([peer as u8; 32]));
+                router.directory.peer_up(node(peer), AgencyKeyHash([peer as u8; 32]));
             }
             router
         };

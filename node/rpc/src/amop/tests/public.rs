@@ -157,7 +157,7 @@ fn topics_heal_after_losses_and_restarts() {
 
     // Only one end notices the new connection.
     nodes.at(0, |router, now, out| router.on_peer_down(node(1), now, out));
-    nodes.routers[0].directory.peer_up(node(1), None);
+    nodes.routers[0].directory.peer_up(node(1), AgencyKeyHash([1; 32]));
     nodes.pass(200);
     assert_eq!(known(&nodes), ["t"]);
 

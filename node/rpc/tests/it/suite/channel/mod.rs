@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use althing_rpc::{ChannelConfig, Client, ClientRefusal, Limits, ListenerTls, ServeConfig};
+use althing_types::AgencyKeyHash;
 use rustls::pki_types::CertificateDer;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -46,6 +47,7 @@ impl ListenerTls for OneClient {
             role: Some("sdk".into()),
             agency: "agency-a".into(),
             name: "sdk".into(),
+            agency_key: AgencyKeyHash::default(),
             accounts: vec![],
             own_agency: true,
             public_key: None,

@@ -1,0 +1,72 @@
+//! Determines which CA keys belong to which governance account, for the configuration of nodes (ADR 0100).
+//!
+//! The result does not depend on whether an Agency is ready, so that its clients keep their rights while its
+//! certificate is being replaced.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_types::AgencyKey;
+
+use super::outcomes::Outcomes;
+use crate::controller::Context;
+use crate::name::AgencyName;
+use crate::pki::{governance_proof, inspect};
+use crate::plan::Identity;
+use crate::status::ObjectRef;
+
+/// The CA keys of the declared agencies, by the name of their Consortium.
+pub(super) type AgencyKeys = BTreeMap<String, BTreeSet<AgencyKey>>;
+
+impl Outcomes {
+    /// Returns the CA keys of all declared agencies, each with its governance account.
+    pub(super) fn agency_keys(&self, ctx: &Context<'_>) -> AgencyKeys {
+        let mut all = AgencyKeys::new();
+        for (name, agency) in &ctx.manifests.agencies {
+            let key = match agency.spec.external {
+                None => self.local_key(ctx, name),
+                Some(_) => self.proven_key(ctx, name),
+            };
+            all.entry(agency.spec.consortium.clone()).or_default().extend(key);
+        }
+        all
+    }
+
+    /// Returns the key that issues the client certificates of a local agency.
+    fn local_key(&self, ctx: &Context<'_>, name: &AgencyName) -> Option<AgencyKey> {
+        let issuer = ctx.manifests.client_authority(name);
+        let issuer = issuer.unwrap_or_else(|| Identity::AgencyCa(name.clone()));
+        let certificate = inspect::first(ctx.identity(&issuer)?.certificate.as_deref()?).ok()?;
+        let Some(&account) = self.accounts.get(name) else {
+            return self.proven_key(ctx, name);
+        };
+        Some(AgencyKey {
+            account,
+            key: certificate.key_hash,
+        })
+    }
+
+    /// Returns the last accepted key of an agency, if its governance account has signed that key. The signature is
+    /// verified here because a first signing request needs none, and because a status must not add trust.
+    fn proven_key(&self, ctx: &Context<'_>, name: &AgencyName) -> Option<AgencyKey> {
+        let (pem, account, proof) = if let Some(Ok(facts)) = self.agencies.get(name) {
+            (
+                &facts.certificate.pem,
+                facts.governance_account,
+                &facts.governance_proof,
+            )
+        } else {
+            let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;
+            (
+                last.certificate.as_ref()?,
+                last.governance_account?,
+                &last.governance_proof,
+            )
+        };
+        let certificate = inspect::first(pem).ok()?;
+        let signer = governance_proof::signer(proof.as_deref()?, &certificate.key()?)?;
+        (signer == account).then_some(AgencyKey {
+            account,
+            key: certificate.key_hash,
+        })
+    }
+}
