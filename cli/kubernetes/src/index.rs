@@ -20,13 +20,9 @@ pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
         Some((name.clone(), external.or_else(own)?.parse::<NodeId>().ok()?))
     });
     let accounts = manifests.agencies.iter().filter_map(|(name, agency)| {
-        let external = agency
-            .spec
-            .external
-            .as_ref()
-            .and_then(|facts| facts.governance_account.as_ref());
-        let own = || agency.status.as_ref()?.governance_account.as_ref();
-        Some((name.clone(), external.or_else(own)?.parse::<Address>().ok()?))
+        // Only the status shows that the operator has accepted an external agency's claim to its account.
+        let account = agency.status.as_ref()?.governance_account.as_ref()?;
+        Some((name.clone(), account.parse::<Address>().ok()?))
     });
     let own = manifests
         .agencies

@@ -350,3 +350,15 @@ fn long_list_of_accounts_is_abridged_and_keeps_its_warning() {
         assert!(shown.contains(words), "{words}: {shown}");
     }
 }
+
+#[test]
+fn account_that_has_not_signed_the_agencys_key_is_refused() {
+    let mut exporter = certified();
+    for agency in exporter.manifests.agencies.values_mut() {
+        agency.status.as_mut().unwrap().governance_account = Some(format!("0x{:040}", 7));
+    }
+    exporter.sign(1);
+    let changes = plan_import(&namespace(&exporter.certificate), JOINS, &bundle(&exporter, &[]));
+    let all = changes[0].refusals.join("\n");
+    assert!(all.contains("governanceProof: found a signature of another"), "{all}");
+}
