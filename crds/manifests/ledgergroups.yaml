@@ -447,13 +447,13 @@ spec:
                   permissions:
                     description: |-
                       The initial access control: which clients may read, and which accounts may send transactions and deploy
-                      contracts. A permission that you do not set is granted to everyone, and an empty list grants it to nobody.
+                      contracts. Without this field, everyone may do all three. With it, `read`, `send` and `deploy` are all required.
                       Requires a committee. Use `spec.agreed.permissions` for later changes.
                     nullable: true
                     properties:
                       deploy:
                         description: |-
-                          The accounts that may deploy contracts, in the same format as `send`. If unset, everyone may. An entry
+                          The accounts that may deploy contracts, in the same format as `send`. An entry
                           `factory/0x…` names a contract that may create contracts for any sender.
                         items:
                           maxLength: 141
@@ -461,24 +461,22 @@ spec:
                             ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
                           type: string
                         maxItems: 128
-                        nullable: true
                         type: array
                       read:
                         description: |-
-                          The clients that may query the group, each as `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. If unset,
-                          everyone may. A node's administrators may always read.
+                          The clients that may query the group, each as `agency/NAME`, `certificate/AGENCY/NAME` or `everybody`. An agency's
+                          governance account (`0x…`) may replace its name. A node's administrators may always read.
                         items:
                           maxLength: 141
                           pattern: >-
                             ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
                           type: string
                         maxItems: 128
-                        nullable: true
                         type: array
                       send:
                         description: |-
                           The accounts that may send transactions, each as `account/0x…`, `administrator/0x…`, `agency/NAME` or
-                          `everybody`. If unset, everyone may. An administrator, or an agency's governance account, can allow further
+                          `everybody`. An administrator, or an agency's governance account, can allow further
                           accounts in its own list on the chain. Committee members may always vote.
                         items:
                           maxLength: 141
@@ -486,8 +484,11 @@ spec:
                             ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
                           type: string
                         maxItems: 128
-                        nullable: true
                         type: array
+                    required:
+                    - deploy
+                    - read
+                    - send
                     type: object
                   predeploys:
                     description: |-

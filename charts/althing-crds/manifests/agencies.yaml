@@ -198,6 +198,15 @@ spec:
                     nullable: true
                     pattern: ^0x[0-9a-fA-F]{40}$
                     type: string
+                  governanceProof:
+                    description: |-
+                      The governance account's signature over the agency's CA key, in hex, which proves that the account is the
+                      agency's. Required with `attestation`.
+                    maxLength: 256
+                    minLength: 130
+                    nullable: true
+                    pattern: ^[0-9a-f]+$
+                    type: string
                   requests:
                     description: |-
                       The agency's signed requests for node roles or a seat on the governance committee, in groups where it cannot
@@ -643,6 +652,18 @@ spec:
               governanceAccount:
                 description: The account with which the agency votes on the chain.
                 maxLength: 42
+                nullable: true
+                type: string
+              governanceProof:
+                description: The governance account's signature over the agency's CA key, in hex.
+                maxLength: 256
+                nullable: true
+                type: string
+              keyHash:
+                description: |-
+                  The SHA-256 hash of the public key in `certificate`, 64 hex digits. Nodes and revocation lists identify the
+                  agency's certificates by it.
+                maxLength: 64
                 nullable: true
                 type: string
               nodeSequences:

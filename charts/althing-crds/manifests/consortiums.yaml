@@ -174,10 +174,13 @@ spec:
                 nullable: true
                 properties:
                   agencies:
-                    description: Revoked agencies, by the common name of their certificate.
+                    description: >-
+                      Revoked agencies, by the hash of their CA key (`status.keyHash` of the Agency),
+                      64 hex digits each.
                     items:
-                      maxLength: 40
-                      minLength: 1
+                      maxLength: 64
+                      minLength: 64
+                      pattern: ^[0-9a-f]{64}$
                       type: string
                     maxItems: 256
                     type: array
@@ -542,10 +545,13 @@ spec:
                 nullable: true
                 properties:
                   agencies:
-                    description: Revoked agencies, by the common name of their certificate.
+                    description: >-
+                      Revoked agencies, by the hash of their CA key (`status.keyHash` of the Agency),
+                      64 hex digits each.
                     items:
-                      maxLength: 40
-                      minLength: 1
+                      maxLength: 64
+                      minLength: 64
+                      pattern: ^[0-9a-f]{64}$
                       type: string
                     maxItems: 256
                     type: array

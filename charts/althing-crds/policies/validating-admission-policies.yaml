@@ -710,3 +710,38 @@ spec:
   policyName: readable-networkpolicies.althing.dev
   validationActions:
   - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: blank-permissions.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      resources:
+      - ledgergroups
+      scope: Namespaced
+  validations:
+  - expression: "!has(object.spec.genesis.permissions) || dyn(object.spec.genesis.permissions) != null"
+    message: >-
+      spec.genesis.permissions is blank; give read, send and deploy, or remove the
+      field to admit everybody
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: blank-permissions.althing.dev
+spec:
+  policyName: blank-permissions.althing.dev
+  validationActions:
+  - Deny
