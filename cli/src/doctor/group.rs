@@ -54,13 +54,23 @@ fn outside<'a>(
 ///
 /// Returns `None` if no node reports on the group at all, because each of those nodes then has its own finding.
 fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let live = group.possible_voters;
     let needed = group.quorum;
-    (group.height.is_some() && group.lacks_quorum()).then(|| {
+    // Partners count as possible voters while no local sealer votes, as in a new group that waits for one of them.
+    let cannot_start = group.height == Some(0) && group.live.len() < needed && !group.silent.is_empty();
+    let live = if cannot_start && !group.lacks_quorum() {
+        group.live.len()
+    } else {
+        group.possible_voters
+    };
+    (cannot_start || (group.height.is_some() && group.lacks_quorum())).then(|| {
         let finding = Finding::problem(
             Subject::Group(group.id),
             Symptom::NoQuorum { live, needed },
-            format!("{live} of {} sealers live, {needed} are needed", group.sealers.len()),
+            format!(
+                "{live} of {} sealers live, {needed} are needed{}",
+                group.sealers.len(),
+                silent_suffix(status, group)
+            ),
             quorum_advice(status, group),
         );
         let mut hosts = status.hosts(group.id);
@@ -81,12 +91,20 @@ fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
             Subject::Group(group.id),
             Symptom::ConsensusStalled,
             format!(
-                "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow links delay every round",
-                group.live.len(), group.sealers.len()
+                "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow links delay every round{}",
+                group.live.len(), group.sealers.len(), silent_suffix(status, group)
             ),
             format!("ask the other agencies to run {program} doctor\n{}", quorum_advice(status, group)),
         )
     })
+}
+
+/// Names the sealers that the group is waiting for, as text to append to a finding's explanation.
+fn silent_suffix(status: &NamespaceStatus, group: &GroupState) -> String {
+    status
+        .silent_note(group)
+        .map(|note| format!("; {note}"))
+        .unwrap_or_default()
 }
 
 /// Returns advice on restoring a group's quorum: a line for each local sealer that cannot vote, and, as a last resort,
@@ -170,12 +188,8 @@ pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Fi
         .filter(|it| it.height.is_some() && matches!(it.verdict, Verdict::Healthy | Verdict::AtRisk));
     running.filter_map(|group| {
         let down = group.sealers.iter().filter(|id| !group.live.contains(id));
-        let down = down.filter_map(|id| match status.node_by_id(id) {
-            Some(node) if node.is_own => None,
-            Some(node) => Some(format!("{} of {}", node.name, node.agency.as_ref()?)),
-            None => Some(id.short()),
-        });
-        let nodes: Vec<_> = down.collect();
+        let down = down.filter(|id| status.node_by_id(id).is_none_or(|node| !node.is_own));
+        let nodes: Vec<_> = down.map(|id| status.node_with_agency(id)).collect();
         let location = Subject::Group(group.id);
         let why = liveness(group);
         let advice = "call their agencies, and check the addresses and firewalls between you";
@@ -243,7 +257,7 @@ mod tests {
     use althing_operator::severity::Severity;
 
     use super::*;
-    use crate::testing::status::{node, status_of};
+    use crate::testing::status::{id, node, status_of};
 
     #[test]
     fn sealer_below_its_checkpoint_is_not_said_to_have_lost_votes() {
@@ -292,6 +306,27 @@ mod tests {
         assert!(new.starts_with("not connected: b."), "{new}");
         assert!(!new.contains("recover") && !new.contains("lost"), "{new}");
         assert!(advice(7).contains(" --restored --sealers a[,OTHERS] --as AGENCY"));
+    }
+
+    #[test]
+    fn silent_sealer_is_named_by_the_best_connected_node() {
+        let sealers = ["a", "b"];
+        let connected = node("a", Some(7), &sealers).seeing(&sealers).with(|it| {
+            it.stalled = true;
+            it.silent = [id("b")].into();
+        });
+        let cut_off = node("b", Some(7), &sealers).with(|it| it.silent = [id("a")].into());
+        let found = examine(&status_of(vec![connected, cut_off]), &[]);
+        assert!(found[0].why.ends_with("; silent sealers: b of agency-a"), "{found:?}");
+    }
+
+    #[test]
+    fn new_group_that_waits_for_a_partner_is_a_problem() {
+        let waiting = node("a", Some(0), &["a", "b", "d", "e"]).seeing(&[]);
+        let mut status = status_of(vec![waiting.with(|it| it.silent = [id("e")].into())]);
+        status.groups[0].possible_voters = 3;
+        let found = examine(&status, &[]);
+        assert!(found[0].why.ends_with(&id("e").short()), "{found:?}");
     }
 
     #[test]

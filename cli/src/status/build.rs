@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
-use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
+use althing_types::status::{GroupRole, GroupStatus, NodeStatus, silent_sealers};
 use althing_types::{GroupId, NodeId};
 
 use super::model::{
@@ -157,6 +157,7 @@ impl Observation {
             raised: chain.and_then(RaisedVersion::of),
             forked: false,
             stalled: false,
+            silent: vec![],
             source: None,
             endpoint: None,
             genesis: known.genesis,
@@ -341,6 +342,7 @@ impl Observation {
         group.endpoint = rpc.map(|rpc| format!("{rpc}/group/{id}"));
         group.forked = members().any(|(_, member)| member.forked);
         group.stalled = serving().any(|(_, member)| member.stalled && member.lag == Some(0));
+        group.silent = silent_sealers(serving().filter_map(|(node, _)| report(node)));
         // The states of pods are fresher than a Group's status, which stays as it is while no operator runs.
         let unready = members().filter(|(node, member)| {
             member.role == ChainRole::Sealer && matches!(node.state, NodeHealth::Running | NodeHealth::Stopped)

@@ -257,6 +257,10 @@ pub struct GroupState {
     /// Whether the group is stalled: a member that has the newest block reports that transactions are waiting and no
     /// block is being produced.
     pub stalled: bool,
+    /// The sealers that keep the group from starting or from making its next block, according to the best-informed
+    /// local node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<NodeId>,
     /// The local node to query for chain data: the member with the most blocks, preferring those that have not halted.
     /// It is never a node that has left the group or is still joining.
     #[serde(skip)]
@@ -337,6 +341,20 @@ impl NamespaceStatus {
     /// Returns the node with this nodeID, whether it is run in this namespace or elsewhere.
     pub fn node_by_id(&self, id: &NodeId) -> Option<&NodeState> {
         self.nodes.iter().find(|node| node.node_id.as_ref() == Some(id))
+    }
+
+    /// Names the sealers that a group is waiting for, each with its agency. Returns `None` if there are none.
+    pub fn silent_note(&self, group: &GroupState) -> Option<String> {
+        let names: Vec<_> = group.silent.iter().map(|id| self.node_with_agency(id)).collect();
+        (!names.is_empty()).then(|| format!("silent sealers: {}", names.join(", ")))
+    }
+
+    /// Returns [`Self::node_label`], followed by the node's agency if that is known.
+    pub fn node_with_agency(&self, id: &NodeId) -> String {
+        match self.node_by_id(id).and_then(|node| node.agency.as_ref()) {
+            Some(agency) => format!("{} of {agency}", self.node_label(id)),
+            None => self.node_label(id),
+        }
     }
 
     /// Returns a node's name for display, or the first digits of its nodeID if the node is unknown.

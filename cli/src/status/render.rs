@@ -451,6 +451,9 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
         if let Some(raised) = group.raised {
             notes += &format!("group {id}: {raised}\n");
         }
+        if let Some(silent) = status.silent_note(group) {
+            notes += &(wrap(&format!("group {id}: {silent}"), width).join("\n") + "\n");
+        }
         let archives = status.archive_nodes(group.id);
         if !archives.is_empty() {
             notes += &format!("group {id}: archive nodes: {}\n", archives.join(", "));

@@ -24,6 +24,9 @@ pub struct ConsensusStatus {
     pub sealing: bool,
     /// The connected peers of the group, ascending.
     pub connected: Vec<NodeId>,
+    /// The other sealers from which this node awaits a vote at this height, ascending. It serves only to explain a
+    /// stall; in a healthy group these votes are on their way.
+    pub missing_votes: Vec<NodeId>,
     /// The height through which this node casts no vote because its vote log was lost; `None` if there is no such
     /// restriction.
     pub abstaining_through: Option<u64>,

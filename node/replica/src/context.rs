@@ -9,6 +9,7 @@ use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::Suite;
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
+use althing_replication::sync::silent;
 use althing_types::NodeId;
 use parking_lot::Mutex;
 
@@ -32,7 +33,7 @@ use crate::queue::Queue;
 use crate::snapshot::Joining;
 use crate::sync::{SyncEvent, SyncView};
 use crate::task::{NextPoll, Task, TaskKind};
-use crate::txpool::TxPool;
+use crate::txpool::{STANDSTILL_MS, TxPool};
 
 /// The state that the tasks of a running group share. State that only one task uses belongs in that task.
 pub(crate) struct Context {
@@ -67,7 +68,7 @@ pub(crate) struct Context {
 
     /// The latest status of the consensus, published by the consensus task.
     pub(crate) consensus: Latest<ConsensusStatus>,
-    /// Whether this node ever voted in this group; announced to peers.
+    /// Whether this node ever voted in this group, or knows that the group has had blocks; announced to peers.
     pub(crate) voted: AtomicBool,
     /// The latest state of block sync, including the peers' statuses, published by the sync task.
     pub(crate) view: Latest<SyncView>,
@@ -80,6 +81,25 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.load(Ordering::Relaxed)
+    }
+
+    /// Returns the sealers that keep the group from starting or from making its next block. A node that has halted, is
+    /// no member or is below its checkpoint cannot judge that, and returns none.
+    pub(crate) fn silent_sealers(&self) -> Vec<NodeId> {
+        let is_member = self.group_sender.members().includes_own();
+        if !is_member || self.halt.reason().is_some() || self.awaited_checkpoint().is_some() {
+            return Vec::new();
+        }
+        let consensus = self.consensus.load();
+        let standstill = self.pool.with(|pool| pool.standstill());
+        let is_stalled = standstill.duration_ms(consensus.head.height) >= STANDSTILL_MS;
+        silent(
+            self.own,
+            is_stalled,
+            &consensus,
+            &self.view.load(),
+            self.clock.monotonic_ms(),
+        )
     }
 
     /// Asks the host to run the task that `create` returns.

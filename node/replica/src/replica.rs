@@ -205,6 +205,11 @@ impl Replica {
         self.context.view.load()
     }
 
+    /// Returns the sealers that keep the group from starting or from making its next block, in ascending order.
+    pub fn silent_sealers(&self) -> Vec<NodeId> {
+        self.context.silent_sealers()
+    }
+
     /// Returns the reason why the group has halted on this node, or `None` while it runs.
     pub fn halted(&self) -> Option<&HaltReason> {
         self.context.halt.reason()

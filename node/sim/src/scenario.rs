@@ -329,6 +329,12 @@ impl Scenario {
         ids.iter().filter_map(|id| self.0.plan.identity(id)).collect()
     }
 
+    /// The sealers that a node reports as silent.
+    pub fn silent_sealers(&self, node: usize) -> Vec<usize> {
+        let ids = self.replica(node).silent_sealers();
+        ids.iter().filter_map(|id| self.0.plan.identity(id)).collect()
+    }
+
     /// A node's clocks.
     pub fn clock(&self, node: usize) -> &dyn Clock {
         &*self.0.nodes[node].process.as_ref().expect("the node runs").host

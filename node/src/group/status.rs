@@ -6,7 +6,7 @@ use althing_execution::governance;
 use althing_governance::Subject;
 use althing_network::DialTarget;
 use althing_replica::txpool::STANDSTILL_MS;
-use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
+use althing_replication::sync::{LAG_BLOCKS_MAX, START_WAIT_MS, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_types::NodeId;
 use althing_types::status::{GroupRole, GroupStatus};
 use anyhow::{anyhow, bail};
@@ -132,6 +132,7 @@ impl Group {
             stalled: self.standstill_ms() >= STANDSTILL_MS,
             incarnation: self.abstains().then(|| self.incarnation()),
             live: live.into_iter().collect(),
+            silent: self.silent_sealers().into_iter().collect(),
             peers: consensus.connected.len() as u64,
         }
     }
@@ -170,7 +171,18 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
     let knows_height = sync.highest.is_some() || consensus.sealers.len() == 1;
     let waits =
         consensus.sealing && consensus.abstaining_through == Some(u64::MAX) && !(sync.group_has_begun && knows_height);
-    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a new group of up to six, or with Raft, that is all of them".to_owned())
+    waits.then(|| {
+        let new_group = match consensus.fault_model.liars_tolerated(consensus.sealers.len()) {
+            0 => "needs all of them".to_owned(),
+            _ => format!(
+                "begins with all of them, or after {} s with a quorum",
+                START_WAIT_MS / 1_000
+            ),
+        };
+        format!(
+            "waits for the other sealers to report their heights before it votes; if the group is new, it {new_group}"
+        )
+    })
 }
 
 fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {

@@ -23,6 +23,7 @@ pub(super) fn consensus() -> ConsensusStatus {
         sealers: SealerSet::new((1..=4).map(node).collect::<Vec<_>>()),
         sealing: true,
         connected: vec![node(2), node(3)],
+        missing_votes: Vec::new(),
         abstaining_through: None,
         halted: false,
     }

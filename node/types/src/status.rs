@@ -114,6 +114,10 @@ pub struct GroupStatus {
     pub history: HistoryStatus,
     /// The sealers that the node sees connected and in sync, which may include itself.
     pub live: BTreeSet<NodeId>,
+    /// The sealers that keep the group from starting or from making its next block, as this node sees them: they are
+    /// not connected, are behind, abstain or do not vote. The set is empty while the group is able to make blocks.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub silent: BTreeSet<NodeId>,
     /// The number of other members of the group that the node is connected to.
     pub peers: u64,
 }
@@ -130,6 +134,24 @@ impl GroupStatus {
     pub const fn is_opening(&self) -> bool {
         self.genesis_hash.is_none() && self.role.is_none() && self.not_ready.is_some() && self.halted.is_none()
     }
+}
+
+/// Returns the sealers that a group is waiting for, in ascending order, according to the best-informed of several nodes.
+///
+/// That is a node with the newest block, preferably a sealer, that sees the most live sealers and peers. The reports
+/// are not combined, because a node that is cut off takes all others for silent.
+pub fn silent_sealers<'a>(reports: impl IntoIterator<Item = &'a GroupStatus>) -> Vec<NodeId> {
+    let running = reports.into_iter().filter(|it| it.halted.is_none());
+    let best = running.max_by_key(|it| {
+        (
+            it.height,
+            it.role == Some(GroupRole::Sealer),
+            it.live.len(),
+            it.peers,
+            it.silent.len(),
+        )
+    });
+    best.into_iter().flat_map(|it| &it.silent).copied().collect()
 }
 
 /// Returns whether a ledger of this height has yet to reach its node's trusted checkpoint.

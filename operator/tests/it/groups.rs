@@ -393,6 +393,17 @@ fn group_is_stalled_when_a_node_at_its_head_says_so() {
 }
 
 #[test]
+fn stalled_group_names_its_silent_sealer() {
+    let (all, mut edge) = running_in_cluster();
+    let report = edge.group_report("node-1", 1);
+    report.stalled = true;
+    report.silent = [report.sealers[0]].into();
+    let plan = edge.plan(&all, "trade", now());
+    let ready = condition(&plan, "Group/group-1", ConditionType::Ready);
+    assert!(ready.message.contains("are live; silent sealers: node-"), "{ready:?}");
+}
+
+#[test]
 fn joining_and_removed_nodes_are_not_shown_as_observers() {
     for (role, truth, words) in [
         (GroupRole::Joining, ConditionStatus::False, "joining group 1"),

@@ -196,6 +196,28 @@ impl Pbft {
         self.sealers.contains(&self.me) && !abstains
     }
 
+    /// Returns the other sealers whose votes are missing after a failed round. If no quorum has reached this node's
+    /// view, they are the sealers that have not. Otherwise they are those that have never, at this height, voted in the
+    /// last phase in which this node has.
+    fn missing_votes(&self) -> Vec<NodeId> {
+        let view = self.round.slot.view;
+        if view == 0 {
+            return Vec::new();
+        }
+        let mut voters = self.present_from(view);
+        if voters.len() >= self.quorum() {
+            let phases = [&self.round.commits, &self.round.prepares].into_iter();
+            let mut senders = phases.map(|votes| votes.senders_from(0).collect::<BTreeSet<_>>());
+            voters = senders.find(|senders| senders.contains(&self.me)).unwrap_or(voters);
+        }
+        self.sealers
+            .as_slice()
+            .iter()
+            .filter(|it| !voters.contains(it))
+            .copied()
+            .collect()
+    }
+
     pub(super) fn refuse(&mut self, sender: NodeId, reason: Refusal) {
         self.out.push(Output::Refused { sender, reason });
     }
@@ -358,6 +380,7 @@ impl Consensus for Pbft {
             fault_model: FAULT_MODEL,
             sealing: self.sealers.contains(&self.me),
             connected: self.connected.iter().copied().collect(),
+            missing_votes: self.missing_votes(),
             abstaining_through: self.abstain_through.filter(|through| height <= *through),
             halted: self.halted,
         }

@@ -164,21 +164,21 @@ impl Pbft {
         let changed = self.round.round_changes.count_from(view.max(1)) >= self.weak_quorum();
         let reason = self.round.proposal_seen || self.reasons.wait_for_leader() || changed || self.block_is_scheduled();
         let has_begun = self.round.accepted.is_some() || self.until_step_ms() == 0;
-        let quorum_in_view = view == 0 || self.round.accepted.is_some() || self.present_from(view) >= self.quorum();
+        let quorum_in_view =
+            view == 0 || self.round.accepted.is_some() || self.present_from(view).len() >= self.quorum();
         self.may_vote() && reason && has_begun && quorum_in_view
     }
 
-    /// Counts the sealers, including this one, that have reached this view. Votes count as well as round changes, because a sealer that
+    /// Returns the sealers, including this one, that have reached this view. Votes count as well as round changes, because a sealer that
     /// follows a justified proposal sends no round change.
-    fn present_from(&self, view: u64) -> usize {
+    pub(super) fn present_from(&self, view: u64) -> BTreeSet<NodeId> {
         let round = &self.round;
         let changed = round.round_changes.senders_from(view);
         let voted = round
             .prepares
             .senders_from(view)
             .chain(round.commits.senders_from(view));
-        let present: BTreeSet<NodeId> = changed.chain(voted).chain([self.me]).collect();
-        present.len()
+        changed.chain(voted).chain([self.me]).collect()
     }
 
     /// Returns the timeout of the current round, in milliseconds.

@@ -328,6 +328,16 @@ impl Raft {
         self.term.current.saturating_sub(self.head_term)
     }
 
+    /// Returns the other sealers that have not granted this node's pre-vote or, outside a pre-vote, have acknowledged no
+    /// block at this height although this node has.
+    fn missing_votes(&self) -> Vec<NodeId> {
+        let is_missing = |sealer: &NodeId| match &self.role {
+            Role::PreCandidate { support, .. } => !support.contains(sealer),
+            _ => self.height.acks.contains_key(&self.me) && !self.height.acks.contains_key(sealer),
+        };
+        self.sealers.as_slice().iter().copied().filter(is_missing).collect()
+    }
+
     pub(super) fn refuse(&mut self, sender: NodeId, reason: Refusal) {
         self.out.push(Output::Refused { sender, reason });
     }
@@ -395,6 +405,7 @@ impl Consensus for Raft {
             fault_model: FAULT_MODEL,
             sealing: self.sealers.contains(&self.me),
             connected: self.connected.iter().copied().collect(),
+            missing_votes: self.missing_votes(),
             abstaining_through: Some(self.abstain_through).filter(|through| self.next_height() <= *through),
             halted: self.halted,
         }

@@ -233,6 +233,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
         sealers: head.next_sealers.clone(),
         sealing: head.next_sealers.contains(own),
         connected: Vec::new(),
+        missing_votes: Vec::new(),
         abstaining_through: (abstention > head.height).then_some(abstention),
         halted: false,
     }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use althing_replication::snapshot::{BLOCKS_MAX, CHUNKS_MAX, Choice, Item, VALUES_MAX, list};
 use althing_types::{B256, Bytes, Snapshots};
@@ -68,6 +69,8 @@ async fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> 
             let joined = match survey(fetch).await {
                 Ok(choice) => {
                     is_proven = true;
+                    // The ledger stays at block 0 during the download, which must not make the group look new.
+                    context.voted.store(true, Ordering::Relaxed);
                     folders.clean().map_err(on_disk)?;
                     // If the survey missed a change of sealers, honest members' data appear invalid. Excluded peers are
                     // therefore readmitted after a failure.

@@ -39,6 +39,8 @@ pub(crate) struct SyncTask {
     sync: BlockSync,
     ticks: u64,
     clock_off: bool,
+    /// The sealers that the group was waiting for at the last check.
+    silent: Vec<NodeId>,
     /// The members for which connection slots were last reserved.
     reserved: Option<Arc<BTreeSet<NodeId>>>,
 }
@@ -79,6 +81,7 @@ impl SyncTask {
             liveness,
             ticks: 0,
             clock_off: false,
+            silent: Vec::new(),
             reserved: None,
         }
     }
@@ -94,6 +97,7 @@ impl SyncTask {
         self.ticks += 1;
         if self.ticks.is_multiple_of(EXPIRE_TICKS) {
             self.expire(now_ms);
+            self.log_silent_sealers();
             self.context.driver.try_send(DriverEvent::Pool);
         }
     }
@@ -122,6 +126,20 @@ impl SyncTask {
             now_ms,
         );
         self.context.pool.expire(height, live.len() >= consensus.quorum());
+    }
+
+    /// Logs the sealers that the group is waiting for, if they have changed.
+    fn log_silent_sealers(&mut self) {
+        let silent = self.context.silent_sealers();
+        if !silent.is_empty() && silent != self.silent {
+            let network = self.context.group_sender.network();
+            let names: Vec<_> = silent.iter().map(|sealer| network.describe(sealer)).collect();
+            warn!(
+                "the group waits for sealers that are not connected or do not vote: {}",
+                names.join(", ")
+            );
+        }
+        self.silent = silent;
     }
 
     /// Returns the sealers of the next block, according to this node's ledger.

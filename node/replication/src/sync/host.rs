@@ -17,7 +17,8 @@ pub struct Local {
     /// The sealers according to the consensus. They differ from the ledger's when a quorum-recovery document is adopted
     /// but not yet in a block.
     pub voters: SealerSet,
-    /// Whether this node ever voted in this group, or knows from `group.N.checkpoint` that the group has had blocks.
+    /// Whether this node ever voted in this group, or knows from `group.N.checkpoint` or a certified snapshot that the
+    /// group has had blocks.
     pub voted: bool,
     /// The height through which this node does not vote, if it may have lost earlier votes. It must be durable in the
     /// vote log, because it is announced and peers rely on it.

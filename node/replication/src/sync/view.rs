@@ -1,4 +1,4 @@
-//! The state that sync publishes, and the live sealers that follow from it.
+//! The state that sync publishes, and the live and silent sealers that follow from it.
 
 use std::collections::BTreeMap;
 
@@ -66,4 +66,42 @@ pub fn live(
             })
     };
     consensus.sealers.as_slice().iter().filter(is_live).copied().collect()
+}
+
+/// Returns the sealers that the group is waiting for, in ascending order, or none if it is able to make blocks.
+///
+/// While this node waits to learn whether the group is new, they are the sealers that do not report so. Otherwise they
+/// are the sealers that are not [`live`] and, if transactions have waited too long (`is_stalled`), those whose votes are
+/// missing.
+pub fn silent(own: NodeId, is_stalled: bool, consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Vec<NodeId> {
+    let height = consensus.head.height;
+    let is_behind = sync.highest.is_some_and(|highest| highest.height > height);
+    // An observer that follows the chain through another member need not reach any sealer.
+    let is_relayed = sync.uplink.is_some() && !consensus.quorum_connected();
+    if is_behind || is_relayed {
+        return Vec::new();
+    }
+    let sealers = consensus.sealers.as_slice().iter().copied();
+    if height == 0 && consensus.abstaining_through == Some(u64::MAX) && !sync.group_has_begun {
+        let status = |sealer: &NodeId| sync.recent_status(sealer, now_ms, STATUS_AGE_MS_MAX);
+        return sealers
+            .filter(|it| *it != own && status(it).is_none_or(|status| status.begun))
+            .collect();
+    }
+    let live = live(
+        own,
+        consensus.abstaining_through.is_none(),
+        height,
+        consensus,
+        sync,
+        now_ms,
+    );
+    if live.len() >= consensus.quorum() && !is_stalled {
+        return Vec::new();
+    }
+    // Without a live quorum, even a healthy sealer may have nothing to vote on.
+    let votes_are_due = is_stalled && live.len() >= consensus.quorum();
+    sealers
+        .filter(|it| !live.contains(it) || (votes_are_due && consensus.missing_votes.contains(it)))
+        .collect()
 }

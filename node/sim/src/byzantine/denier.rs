@@ -12,12 +12,12 @@ pub struct Denier {
 }
 
 impl Liar for Denier {
-    fn status(&mut self, _: &mut LiarContext<'_>, status: Status) -> Status {
-        Status {
+    fn status(&mut self, _: &mut LiarContext<'_>, _: usize, status: Status) -> Option<Status> {
+        Some(Status {
             height: status.height.min(self.height),
             begun: self.height > 0,
             ..status
-        }
+        })
     }
 
     fn blocks(&mut self, _: &mut LiarContext<'_>, mut blocks: Vec<SyncedBlock>) -> Option<Vec<SyncedBlock>> {

@@ -37,10 +37,10 @@ pub trait Liar: std::fmt::Debug + Send {
         Vec::new()
     }
 
-    /// Returns the status to announce.
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
-        let _ = context;
-        status
+    /// Returns the status to announce to an identity; `None` for no announcement.
+    fn status(&mut self, context: &mut LiarContext<'_>, peer: usize, status: Status) -> Option<Status> {
+        let _ = (context, peer);
+        Some(status)
     }
 
     /// Returns the blocks to send in reply to a sync request; `None` for no reply.

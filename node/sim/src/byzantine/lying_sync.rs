@@ -52,18 +52,18 @@ impl Liar for LyingSync {
         ]
     }
 
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
+    fn status(&mut self, context: &mut LiarContext<'_>, _: usize, status: Status) -> Option<Status> {
         let height = match context.random.below(3) {
             0 => status.height,
             1 => status.height + context.random.below(1_000),
             _ => context.random.below(status.height + 1),
         };
         let begun = status.begun ^ context.random.per_mille(300);
-        Status {
+        Some(Status {
             height,
             begun,
             ..status
-        }
+        })
     }
 
     fn blocks(&mut self, context: &mut LiarContext<'_>, mut blocks: Vec<SyncedBlock>) -> Option<Vec<SyncedBlock>> {

@@ -5,6 +5,7 @@ mod bad_blocks;
 mod body_swapper;
 mod context;
 mod denier;
+mod deserter;
 mod equivocator;
 pub(crate) mod falsifier;
 mod forger;
@@ -20,6 +21,7 @@ pub use bad_blocks::BadBlocks;
 pub use body_swapper::BodySwapper;
 pub use context::LiarContext;
 pub use denier::Denier;
+pub use deserter::Deserter;
 pub use equivocator::Equivocator;
 pub use forger::Forger;
 pub use liar::{Liar, Outbox, Recipient};
@@ -31,6 +33,7 @@ pub use withholder::Withholder;
 
 use crate::plan::Plan;
 use crate::random::Random;
+use crate::swarm::Feature;
 
 /// One of two nodes that have the same key. Each behaves honestly, and together they equivocate.
 #[derive(Debug)]
@@ -40,6 +43,14 @@ impl Liar for Twin {}
 
 /// Draws a behaviour.
 pub(crate) fn draw(random: &mut Random, plan: &Plan) -> Box<dyn Liar> {
+    if plan.has(Feature::NewGroup) && random.per_mille(500) {
+        let share = [0, 700][random.index(2)];
+        return Box::new(Deserter {
+            helped: plan.ids.iter().map(|_| random.per_mille(share)).collect(),
+            ignores_others: random.per_mille(500),
+            last_height: random.below(2),
+        });
+    }
     match random.below(16) {
         0 | 1 => Box::<Equivocator>::default(),
         2 | 3 => Box::<Forger>::default(),

@@ -131,14 +131,14 @@ impl Liar for Withholder {
         messages.map(|it| (Recipient::One(peer), encode_message(&it))).into()
     }
 
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
+    fn status(&mut self, context: &mut LiarContext<'_>, _: usize, status: Status) -> Option<Status> {
         if self.is_eager && context.random.per_mille(500) {
-            return status;
+            return Some(status);
         }
-        Status {
+        Some(Status {
             height: status.height.saturating_sub(HIDDEN),
             ..status
-        }
+        })
     }
 
     fn blocks(&mut self, context: &mut LiarContext<'_>, mut blocks: Vec<SyncedBlock>) -> Option<Vec<SyncedBlock>> {

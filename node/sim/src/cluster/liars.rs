@@ -94,8 +94,9 @@ impl Cluster {
             return false;
         };
         for other in to {
+            let peer = self.nodes[*other].identity;
             let lie = self.ask_liar(n, |liar, context| match message.clone() {
-                SyncMessage::Status(status) => Some(SyncMessage::Status(liar.status(context, status))),
+                SyncMessage::Status(status) => liar.status(context, peer, status).map(SyncMessage::Status),
                 SyncMessage::Blocks(blocks) => liar.blocks(context, blocks).map(SyncMessage::Blocks),
                 request @ SyncMessage::Request(_) => Some(request),
             });

@@ -3,11 +3,12 @@
 use althing_governance::Role;
 
 use super::event::Event;
+use super::node::Node;
 use super::{Cluster, Phase};
 use crate::env::network::LinkQuality;
 use crate::invariants::history::Decided;
 use crate::invariants::require;
-use crate::swarm::Feature;
+use crate::swarm::{Fault, Feature};
 
 /// The time for each goal of the setup and for the healing: several rounds of the greatest length.
 const PATIENCE_MS: u64 = 400_000;
@@ -198,7 +199,7 @@ impl Cluster {
                 awaited > Some(head.height()) && self.nodes.iter().any(|other| other.record.is_recovering);
             if !node.is_honest() || has_lost_checkpoint || (abstains && node.record.is_recovering) {
                 faulty += 1;
-            } else if abstains && self.plan.has(Feature::NewGroup) && !node.record.was_ready {
+            } else if abstains && self.may_be_late(node) {
                 // It has missed the beginning. That stops a group only together with a fault.
                 late += 1;
             } else if node.record.future_block == Some(head.height() + 1) {
@@ -208,6 +209,15 @@ impl Cluster {
         }
         let has_cause = faulty > 0 || (late > 0 && bound > 0);
         has_cause && sealers.len() - faulty - late - bound < self.plan.quorum(sealers.len())
+    }
+
+    /// Whether a sealer of a new group may have missed the beginning, and so depend on the others to commit its barrier
+    /// transaction. Liars alone must not bring that about for a founder. Except in Raft, it takes a block.
+    fn may_be_late(&self, node: &Node) -> bool {
+        let has_begun = self.plan.has(Feature::Raft) || self.nodes.iter().any(|it| it.record.highest > 0);
+        let is_founder = self.plan.genesis.sealers.contains(&self.plan.ids[node.identity]);
+        let has_only_liars = self.reached.faults.iter().all(|fault| *fault == Fault::Liar);
+        self.plan.has(Feature::NewGroup) && !node.record.was_ready && has_begun && !(is_founder && has_only_liars)
     }
 
     /// Calls `is_reached` every `interval_ms` until it returns true. If that takes too long, `failure` describes the violation.

@@ -1,7 +1,104 @@
 //! Scripted runs of sealers that have no vote log yet.
 
-use althing_sim::Setup;
-use althing_types::genesis::ConsensusKind::Pbft;
+use althing_replication::sync::START_WAIT_MS;
+use althing_sim::byzantine::Deserter;
+use althing_sim::{Scenario, Setup};
+use althing_types::genesis::ConsensusKind::{self, Aura, Pbft, Raft};
+
+fn new_group(protocol: ConsensusKind, sealers: usize) -> Scenario {
+    Setup {
+        is_new: true,
+        ..Setup::new(protocol, sealers)
+    }
+    .start()
+}
+
+/// A liar that tells only the nodes 0 and 1 that the group is new.
+fn deserter(last_height: u64) -> Deserter {
+    Deserter {
+        helped: vec![true, true],
+        ignores_others: false,
+        last_height,
+    }
+}
+
+#[test]
+fn new_group_names_a_silent_sealer_and_begins_without_it() {
+    for (protocol, sealers) in [(Pbft, 4), (Pbft, 6), (Aura, 5)] {
+        let mut scenario = new_group(protocol, sealers);
+        scenario.stop(3);
+        scenario.submit(0, &[100]);
+        scenario.run(START_WAIT_MS - 1_000);
+        assert_eq!((scenario.heights()[0], scenario.silent_sealers(0)), (0, vec![3]));
+        scenario.run(10_000);
+        assert!(scenario.heights()[0] > 0 && scenario.silent_sealers(0).is_empty());
+        scenario.start(3);
+        scenario.run(10_000);
+        assert_eq!(scenario.live_peers(0).len(), sealers - 1);
+        assert_eq!(scenario.violation(), None);
+    }
+}
+
+#[test]
+fn new_raft_group_names_a_silent_sealer_and_waits_for_it() {
+    let mut scenario = new_group(Raft, 3);
+    scenario.stop(2);
+    scenario.submit(0, &[100]);
+    scenario.run(2 * START_WAIT_MS);
+    assert_eq!((scenario.heights()[0], scenario.silent_sealers(0)), (0, vec![2]));
+}
+
+#[test]
+fn liar_cannot_leave_a_connected_sealer_out_of_the_beginning() {
+    let mut scenario = new_group(Pbft, 4);
+    scenario.set_liar(3, deserter(1));
+    for height in 1..=2 {
+        scenario.submit(0, &[100]);
+        scenario.run(10_000);
+        assert_eq!(scenario.heights()[..3], [height; 3]);
+    }
+    assert_eq!(scenario.violation(), None);
+}
+
+#[test]
+fn late_sealer_joins_those_that_a_liar_has_led_to_sign() {
+    let mut scenario = new_group(Pbft, 4);
+    scenario.stop(2);
+    scenario.set_liar(3, deserter(0));
+    scenario.submit(0, &[100]);
+    scenario.run(START_WAIT_MS + 10_000);
+    assert_eq!((scenario.status(0).view, scenario.silent_sealers(0)), (1, vec![2, 3]));
+    scenario.start(2);
+    scenario.run(START_WAIT_MS + 20_000);
+    assert!(scenario.heights()[2] > 0);
+    assert_eq!(scenario.violation(), None);
+}
+
+#[test]
+fn quorum_without_disks_begins_no_second_chain_if_it_has_checkpoint_files_or_gets_a_block() {
+    for has_files in [true, false] {
+        let mut scenario = new_group(Pbft, 4);
+        scenario.submit(0, &[100]);
+        scenario.run(2_000);
+        if has_files {
+            scenario.write_checkpoint_files();
+        }
+        scenario.stop(3);
+        (0..3).for_each(|node| scenario.wipe(node));
+        (0..3).for_each(|node| scenario.start(node));
+        scenario.submit(0, &[200]);
+        scenario.run(if has_files {
+            2 * START_WAIT_MS
+        } else {
+            START_WAIT_MS / 2
+        });
+        scenario.start(3);
+        scenario.run(START_WAIT_MS);
+        assert_eq!(scenario.violation(), None);
+        assert_eq!(scenario.heights(), [1; 4]);
+        assert_eq!(scenario.silent_sealers(3), [0, 1, 2]);
+    }
+}
 
 #[test]
 fn new_group_begins_after_a_blocked_link_and_a_restart() {
@@ -19,7 +116,8 @@ fn new_group_begins_after_a_blocked_link_and_a_restart() {
     scenario.mend_links();
     (0..4).for_each(|node| scenario.start(node));
     scenario.submit(0, &[100]);
-    scenario.run(60_000);
+    // Less than the wait after which a quorum begins anyway.
+    scenario.run(START_WAIT_MS / 2);
     assert_eq!(scenario.violation(), None);
     assert_eq!(scenario.heights(), [1; 4]);
 }
@@ -61,4 +159,23 @@ fn sealers_with_intact_vote_logs_decide_block_1_although_it_was_seen_elsewhere()
     scenario.submit(0, &[100]);
     scenario.run(10_000);
     assert_eq!(scenario.heights()[..3], [1; 3]);
+}
+
+#[test]
+fn sealer_signs_nothing_before_a_quorum_is_free_to_vote() {
+    // Only node 0 hears all the others. Its signature would make them abstain for ever after their restart.
+    let mut scenario = Setup {
+        is_new: true,
+        apart: vec![(1, 2)],
+        ..Setup::new(Pbft, 3)
+    }
+    .start();
+    scenario.submit(0, &[100]);
+    scenario.run(12_000);
+    (0..3).for_each(|node| scenario.stop(node));
+    scenario.mend_links();
+    (0..3).for_each(|node| scenario.start(node));
+    scenario.submit(0, &[100]);
+    scenario.run(10_000);
+    assert_eq!(scenario.heights(), [1; 3]);
 }

@@ -13,4 +13,5 @@ mod raft_rules;
 mod recovery;
 mod scenarios;
 mod seeds;
+mod stalls;
 mod takeover;

@@ -166,7 +166,7 @@ impl GroupLifecycles {
         LifecycleAnswer::new(LifecycleCode::Exists, format!("group {id} is there already, {what}"))
     }
 
-    /// Checks that all other sealers of a new group are connected, as FISCO does. The group could not start otherwise.
+    /// Checks that all other sealers of a new group are connected, as FISCO does.
     fn all_connected(&self, genesis: &Genesis) -> Step<()> {
         let peers = self.supervisor.network.peers();
         let is_here = |node: &&NodeId| **node == self.supervisor.own || peers.iter().any(|peer| peer.node_id == **node);

@@ -33,7 +33,7 @@ pub(super) fn limit_report(
     // A peer has an ID and two hashes, and the observation has a second copy.
     let mut total = 4 * MEMBER_BYTES * report.tls.peers.len();
     for (id, group) in &mut report.groups {
-        let mut bytes = GROUP_BYTES + MEMBER_BYTES * (group.sealers.len() + group.live.len());
+        let mut bytes = GROUP_BYTES + MEMBER_BYTES * (group.sealers.len() + group.live.len() + group.silent.len());
         let history = &group.history;
         bytes += size_of_val(&*history.archive_nodes) + size_of_val(&*history.with_all_states);
         for checkpoint in history.latest_checkpoint.iter().chain(&history.trusted_checkpoint) {

@@ -1,7 +1,7 @@
 //! Detects forked and stalled groups from the reports of local nodes. The findings affect only statuses, and not the
 //! decisions on restarts and votes.
 
-use althing_types::status::GroupStatus;
+use althing_types::status::{GroupStatus, silent_sealers};
 
 use super::StatusContext;
 use crate::name::NodeName;
@@ -28,9 +28,23 @@ impl StatusContext<'_> {
         let height = self.reports_on(group).map(|(_, it)| it.height).max()?;
         let mut newest = self.reports_on(group).filter(|(_, it)| it.height == height);
         newest.any(|(_, it)| it.stalled && it.takes_part()).then(|| {
-            let text = format!("it is stalled: transactions wait, and no block follows block {height}, although enough sealers are live");
+            let text = format!("it is stalled: transactions wait, and no block follows block {height}, although enough sealers are live{}", self.silent_note(group));
             Obstacle::new(Reason::ConsensusStalled, text)
         })
+    }
+
+    /// Names the sealers that the group is waiting for, as text to append to a message. The text is empty if the nodes
+    /// report none.
+    pub(super) fn silent_note(&self, group: &GroupSnapshot) -> String {
+        let silent = silent_sealers(self.reports_on(group).map(|(_, it)| it));
+        let sealers = group
+            .sealers
+            .iter()
+            .filter(|it| it.id.is_some_and(|id| silent.binary_search(&id).is_ok()));
+        match self.names_with_agencies(sealers).as_str() {
+            "" => String::new(),
+            names => format!("; silent sealers: {names}"),
+        }
     }
 
     /// Returns the group's status as reported by each running local member that has the right genesis.

@@ -202,7 +202,7 @@ impl StatusContext<'_> {
 
     /// Formats sealers as a sorted list like [`names`]. Adds the agency of each external sealer, so that the reader
     /// knows whom to contact, and marks suspended ones.
-    fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
+    pub(super) fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
         let names = sealers.into_iter().map(|sealer| {
             let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
             match node.filter(|_| !sealer.is_own) {
@@ -316,10 +316,11 @@ impl StatusContext<'_> {
             return Obstacle::new(Reason::NotObserved, text);
         }
         let text = format!(
-            "no block can be made: {} sealers must be live and {} are; {}",
+            "no block can be made: {} sealers must be live and {} are; {}{}",
             snapshot.quorum(),
             up(snapshot),
-            self.remedy(snapshot)
+            self.remedy(snapshot),
+            self.silent_note(snapshot)
         );
         Obstacle::new(Reason::NoQuorum, text)
     }

@@ -1,0 +1,252 @@
+//! Decides whether a node without a vote log may treat its group as new, and so vote from the first block on
+//! (spec/ledger.md 3, ADR 0007).
+//!
+//! A node that has a block, a vote or a checkpoint file never does. Any other node does once all other sealers report
+//! that they have never signed. A group that tolerates f Byzantine sealers must also start without their help, so it
+//! has two further rules, in which a sealer counts itself:
+//!
+//! - A quorum has been without a block for [`START_WAIT_MS`], and nobody has supplied one in that time.
+//! - A quorum has never signed, and f + 1 of the others are already free to vote. Without this rule, a liar could help
+//!   some sealers to make the first block while the rest still wait, and then stop voting.
+//!
+//! These rules can mislead only a sealer that has voted and then lost both its disk and its checkpoint file. Such a
+//! sealer counts as one of the f faults. Raft tolerates no sealer that votes twice, so it uses neither rule.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_types::{FaultModel, NodeId};
+
+use super::{Local, Status};
+
+/// How long a quorum of a new group waits for the remaining sealers, in milliseconds. If the group is not new after
+/// all, a member has this long to connect and to prove a block. It exceeds the time that choosing a snapshot may take.
+pub const START_WAIT_MS: u64 = 60_000;
+
+/// Collects the sealers' reports that bear on whether the group is new.
+#[derive(Debug)]
+pub(super) struct NewGroupCheck {
+    own: NodeId,
+    fault_model: FaultModel,
+    is_ruled_out: bool,
+    /// The other sealers that have reported that they had never signed. A report still counts after its sealer signs,
+    /// because those votes are later than the loss of this node's.
+    never_signed: BTreeSet<NodeId>,
+    /// The other sealers that have reported that they had never signed and were free to vote.
+    ready: BTreeSet<NodeId>,
+    /// The time since which a quorum has been connected without a block.
+    waiting_since_ms: Option<u64>,
+}
+
+impl NewGroupCheck {
+    pub(super) const fn new(own: NodeId, fault_model: FaultModel) -> Self {
+        Self {
+            own,
+            fault_model,
+            is_ruled_out: false,
+            never_signed: BTreeSet::new(),
+            ready: BTreeSet::new(),
+            waiting_since_ms: None,
+        }
+    }
+
+    /// Records that the group cannot be new, because a peer has shown a signature of this node.
+    pub(super) const fn rule_out(&mut self) {
+        self.is_ruled_out = true;
+    }
+
+    /// Returns whether the group is new, or `None` while that depends on sealers that have not reported.
+    ///
+    /// If only the reports of other sealers have led to `Some(false)`, the answer changes when those sealers fail to
+    /// make a block for [`START_WAIT_MS`].
+    pub(super) fn is_group_new(
+        &mut self,
+        now_ms: u64,
+        local: &Local,
+        statuses: &BTreeMap<NodeId, Status>,
+    ) -> Option<bool> {
+        if local.has_begun() || local.is_below_checkpoint || self.is_ruled_out {
+            return Some(false);
+        }
+        let own = self.own;
+        let others = || local.sealers.as_slice().iter().filter(move |sealer| **sealer != own);
+        let reporting = |holds: fn(&Status) -> bool| others().filter(move |it| statuses.get(it).is_some_and(holds));
+        self.never_signed.extend(reporting(|it| !it.begun));
+        self.ready.extend(reporting(|it| !it.begun && it.abstains_through == 0));
+        if self.never_signed.len() == others().count() {
+            return Some(true);
+        }
+
+        let liars = self.fault_model.liars_tolerated(local.sealers.len());
+        let needed = others().count() - liars;
+        if liars > 0 {
+            let has_quorum = reporting(awaits_first_block).count() >= needed;
+            self.waiting_since_ms = has_quorum.then(|| self.waiting_since_ms.unwrap_or(now_ms));
+            let has_waited = self
+                .waiting_since_ms
+                .is_some_and(|since_ms| now_ms >= since_ms + START_WAIT_MS);
+            let others_are_ready = self.never_signed.len() >= needed && self.ready.len() > liars;
+            if has_waited || others_are_ready {
+                return Some(true);
+            }
+        }
+        let may_be_new = others().filter(|it| self.never_signed.contains(it) || !statuses.contains_key(it));
+        (may_be_new.count() < needed).then_some(false)
+    }
+}
+
+/// Returns whether a sealer knows of no block, although it may have voted on the first. A sealer that has lost its
+/// blocks also announces height 0, but it abstains.
+const fn awaits_first_block(status: &Status) -> bool {
+    !status.begun || (status.height == 0 && status.abstains_through == 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_consensus::Head;
+    use althing_types::{B256, SealerSet};
+
+    use super::*;
+
+    const NEW: Report = (0, false, u64::MAX);
+    const READY: Report = (0, false, 0);
+    const VOTING: Report = (0, true, 0);
+    const WIPED: Report = (0, true, u64::MAX);
+    const BEGUN: Report = (5, true, 0);
+
+    /// The fields `height`, `begun` and `abstains_through` of a status.
+    type Report = (u64, bool, u64);
+
+    fn node(byte: u8) -> NodeId {
+        NodeId::new([byte; 64])
+    }
+
+    /// Node 1 with an empty disk, in a group of the nodes 1 to `sealers`.
+    struct Fixture {
+        check: NewGroupCheck,
+        now_ms: u64,
+        local: Local,
+        statuses: BTreeMap<NodeId, Status>,
+    }
+
+    impl Fixture {
+        fn new(sealers: u8, fault_model: FaultModel) -> Self {
+            let sealers = SealerSet::new((1..=sealers).map(node).collect());
+            let local = Local {
+                is_below_checkpoint: false,
+                head: Head::default(),
+                voters: sealers.clone(),
+                sealers,
+                voted: false,
+                abstaining_through: Some(u64::MAX),
+                hears_quorum: true,
+                halted: false,
+                available: Default::default(),
+            };
+            Self {
+                check: NewGroupCheck::new(node(1), fault_model),
+                now_ms: 0,
+                local,
+                statuses: BTreeMap::new(),
+            }
+        }
+
+        /// Whether the group is new after these peers have reported.
+        fn hears(&mut self, peers: &[u8], (height, begun, abstains_through): Report) -> Option<bool> {
+            let status = Status {
+                height,
+                hash: B256::ZERO,
+                begun,
+                unix_ms: 0,
+                abstains_through,
+                available: Default::default(),
+                distance: None,
+            };
+            self.statuses.extend(peers.iter().map(|peer| (node(*peer), status)));
+            self.waits(0)
+        }
+
+        /// Whether the group is new after this many more milliseconds.
+        fn waits(&mut self, ms: u64) -> Option<bool> {
+            self.now_ms += ms;
+            self.check.is_group_new(self.now_ms, &self.local, &self.statuses)
+        }
+    }
+
+    #[test]
+    fn group_is_new_at_once_if_all_other_sealers_say_so() {
+        for (sealers, needed) in [(1, 0), (2, 1), (3, 2), (4, 3), (7, 6)] {
+            let mut fixture = Fixture::new(sealers, FaultModel::Byzantine);
+            for peer in 2..2 + needed {
+                assert_eq!(fixture.hears(&[99], NEW), None, "node 99 does not seal");
+                fixture.hears(&[peer], NEW);
+            }
+            assert_eq!(fixture.hears(&[], NEW), Some(true), "{sealers} sealers");
+        }
+    }
+
+    #[test]
+    fn liar_and_late_sealer_leave_time_to_fetch_a_block() {
+        let mut fixture = Fixture::new(4, FaultModel::Byzantine);
+        assert_eq!(fixture.hears(&[2], NEW), None);
+        assert_eq!(fixture.hears(&[3], READY), None);
+        assert_eq!(fixture.hears(&[4], BEGUN), None);
+        fixture.local.head.height = 1;
+        assert_eq!(fixture.waits(START_WAIT_MS), Some(false));
+    }
+
+    #[test]
+    fn only_a_quorum_without_blocks_starts_after_the_wait() {
+        for (report, starts) in [(NEW, true), (VOTING, true), (WIPED, false), (BEGUN, false)] {
+            let mut fixture = Fixture::new(4, FaultModel::Byzantine);
+            fixture.hears(&[2], NEW);
+            assert_eq!(fixture.waits(START_WAIT_MS), None);
+            fixture.hears(&[3], report);
+            assert_eq!(fixture.waits(START_WAIT_MS - 1), None);
+            assert_eq!(fixture.waits(1), starts.then_some(true), "{report:?}");
+        }
+    }
+
+    #[test]
+    fn group_that_tolerates_no_liar_waits_for_all_sealers() {
+        for (sealers, fault_model) in [(3, FaultModel::Byzantine), (5, FaultModel::Crash)] {
+            let mut fixture = Fixture::new(sealers, fault_model);
+            fixture.hears(&[2, 4, 5], READY);
+            assert_eq!(fixture.waits(START_WAIT_MS), None);
+            fixture.hears(&[3], VOTING);
+            assert_eq!(fixture.waits(START_WAIT_MS), Some(false));
+        }
+    }
+
+    #[test]
+    fn report_still_counts_after_its_sealer_has_begun() {
+        let mut fixture = Fixture::new(7, FaultModel::Byzantine);
+        fixture.hears(&[2, 4, 5], READY);
+        assert_eq!(fixture.hears(&[2, 3], BEGUN), None);
+        assert_eq!(fixture.hears(&[7], NEW), Some(true));
+    }
+
+    #[test]
+    fn raft_group_is_new_only_if_all_other_sealers_say_so() {
+        let mut fixture = Fixture::new(5, FaultModel::Crash);
+        assert_eq!(fixture.hears(&[2, 4, 5], NEW), None);
+        assert_eq!(fixture.hears(&[3], BEGUN), Some(false));
+    }
+
+    #[test]
+    fn node_that_knows_better_believes_nobody_that_the_group_is_new() {
+        let evidence: [fn(&mut Fixture); 4] = [
+            |fixture| fixture.local.voted = true,
+            |fixture| fixture.local.head.height = 5,
+            |fixture| fixture.local.is_below_checkpoint = true,
+            |fixture| fixture.check.rule_out(),
+        ];
+        for learn in evidence {
+            for sealers in [1, 4] {
+                let mut fixture = Fixture::new(sealers, FaultModel::Byzantine);
+                learn(&mut fixture);
+                assert_eq!(fixture.hears(&[2, 3, 4], NEW), Some(false));
+                assert_eq!(fixture.waits(START_WAIT_MS), Some(false));
+            }
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Scripted runs in which a stalled group must name the sealers that it waits for.
+
+use althing_consensus::pbft::Message;
+use althing_replica::task::TaskKind;
+use althing_sim::Setup;
+use althing_sim::byzantine::{Liar, LiarContext, Outbox, Recipient};
+use althing_types::Bytes;
+use althing_types::genesis::ConsensusKind::{Pbft, Raft};
+
+/// Withholds its PREPAREs and COMMITs, and takes part in everything else.
+#[derive(Debug)]
+struct NeverVotes;
+
+impl Liar for NeverVotes {
+    fn outgoing(&mut self, _: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
+        match message {
+            Message::Vote(_) => Vec::new(),
+            _ => vec![(to, bytes)],
+        }
+    }
+}
+
+#[test]
+fn sealer_that_announces_its_height_and_does_not_vote_is_named() {
+    for (protocol, sealers) in [(Pbft, 4), (Raft, 3)] {
+        let mut scenario = Setup::new(protocol, sealers).start();
+        scenario.submit(0, &[100]);
+        scenario.run(10_000);
+        scenario.stop(1);
+        scenario.stall(2, TaskKind::Consensus, 100_000);
+        scenario.submit(0, &[100]);
+        scenario.run(10_000);
+        assert!(scenario.silent_sealers(0).is_empty());
+        scenario.run(35_000);
+        assert!(scenario.live_peers(0).contains(&2));
+        assert_eq!(scenario.silent_sealers(0), [1, 2], "{protocol:?}");
+    }
+}
+
+#[test]
+fn sealer_that_changes_rounds_and_prepares_no_block_is_named() {
+    let mut scenario = Setup::new(Pbft, 4).start();
+    scenario.stop(2);
+    scenario.set_liar(3, NeverVotes);
+    scenario.submit(0, &[100]);
+    scenario.run(45_000);
+    assert!(scenario.status(0).view > 1);
+    assert_eq!(scenario.silent_sealers(0), [2, 3]);
+}
