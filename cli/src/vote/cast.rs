@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_governance::{Ballot, Governance};
+use althing_governance::{Ballot, ChangeRequest, Governance};
 use althing_operator::governance::{Act, Call, Names, rpc};
 use althing_operator::name::AgencyName;
 use althing_operator::transaction::ChainTarget;
@@ -121,11 +121,25 @@ pub async fn cast(
 ) -> anyhow::Result<Outcome> {
     let act = act(status, approval, agency, withdraw)?;
     let account = account(status, agency)?;
-    client.submit(status, &act).await?;
+    let hash = client.submit(status, &act).await?;
+    let receipt_request = rpc::receipt_request(approval.group_id, hash);
+    let is_access = approval
+        .ballot
+        .as_ref()
+        .is_some_and(|ballot| matches!(ballot.request, ChangeRequest::Access(..)));
     let started = Instant::now();
     let request = rpc::state_request();
     let mut newer = None;
     loop {
+        // The receipt is read first, so that the state below includes its block.
+        let receipt = if is_access {
+            client
+                .read(newer.as_ref().unwrap_or(status), approval.group_id, &receipt_request)
+                .await
+                .ok()
+        } else {
+            None
+        };
         let answer = client
             .read(newer.as_ref().unwrap_or(status), approval.group_id, &request)
             .await;
@@ -137,8 +151,17 @@ pub async fn cast(
                 .group(approval.group_id)
                 .and_then(|it| it.chain.clone()),
         };
-        let found = view.zip(approval.ballot.as_ref());
-        if let Some(outcome) = found.and_then(|(view, ballot)| outcome(&view.governance, ballot, &account, withdraw)) {
+        let found = match (
+            view.zip(approval.ballot.as_ref()),
+            receipt.as_ref().and_then(rpc::parse_receipt),
+        ) {
+            (Some((view, ballot)), Some((code, reason))) => {
+                Some(access_outcome(&view.governance, ballot, code, &reason)?)
+            }
+            (Some((view, ballot)), None) if !is_access => outcome(&view.governance, ballot, &account, withdraw),
+            _ => None,
+        };
+        if let Some(outcome) = found {
             return Ok(outcome);
         }
         ensure!(
@@ -161,10 +184,29 @@ pub fn outcome(state: &Governance, ballot: &Ballot, account: &Address, withdraw:
         let is_it = state.target_value(&subject) == to;
         return Some(if is_it { Outcome::Passed } else { Outcome::Overtaken });
     }
-    (state.has_voted(account, ballot) != withdraw).then(|| Outcome::Recorded {
-        votes: state.tally(&subject, &to, ballot.force).0,
-        needed: state.required_weight(),
+    (state.has_voted(account, ballot) != withdraw).then(|| recorded(state, ballot))
+}
+
+/// Returns the result of a vote on an access rule, or of its withdrawal, from the `code` and `reason` in its receipt. The
+/// governance state does not contain these rules, so it cannot show whether the change was made.
+fn access_outcome(state: &Governance, ballot: &Ballot, code: i64, reason: &str) -> anyhow::Result<Outcome> {
+    ensure!(
+        code >= 0,
+        "the group refused the vote with code {code} ({reason}); check whether a manager or another vote has made the change already"
+    );
+    Ok(if code == 0 {
+        recorded(state, ballot)
+    } else {
+        Outcome::Passed
     })
+}
+
+fn recorded(state: &Governance, ballot: &Ballot) -> Outcome {
+    let request = &ballot.request;
+    Outcome::Recorded {
+        votes: state.tally(&request.subject(), &request.to(), ballot.force).0,
+        needed: state.required_weight(),
+    }
 }
 
 fn account(status: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Address> {

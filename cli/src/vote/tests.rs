@@ -1,6 +1,6 @@
 //! What `approvals` shows about the keys in a change, and which votes `vote` refuses.
 
-use althing_governance::{ChangeRequest, Role};
+use althing_governance::{AccessRule, ChangeRequest, Role};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
 use serde_json::json;
@@ -60,6 +60,10 @@ fn right_for_an_unnamed_key_is_refused_with_the_way_to_verify_it() {
             "althing approve AGENCY --phrase",
         ),
         (ChangeRequest::Role(id("x"), Role::Observer), "external: {}"),
+        (
+            ChangeRequest::Access(AccessRule::manager(Address::ZERO, STRANGER), true),
+            "grantContractStatusManager",
+        ),
         (ChangeRequest::Operator(STRANGER, true), "grantOperator ADDRESS"),
         (grant(Permission::Read, Grantee::Agency(STRANGER)), "bundle import"),
         (grant(Permission::Read, certificate(STRANGER)), "bundle import"),
@@ -90,6 +94,7 @@ fn unnamed_member_can_lose_rights_but_not_gain_them() {
         (ChangeRequest::Weight(PARTNER, 3), false),
         (ChangeRequest::Role(id("b"), Role::Observer), true),
         (ChangeRequest::Role(id("b"), Role::Free), true),
+        (ChangeRequest::Access(AccessRule::frozen(STRANGER), true), true),
         (ChangeRequest::Frozen(STRANGER, true), true),
     ] {
         let mut seen = proposed(PARTNER, request);

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use althing_governance::AccessRule;
+use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
 use althing_operator::governance::UnverifiedKey;
 use althing_operator::status::abridge_list;
 use althing_types::permissions::{Grantee, Permission};
@@ -22,8 +24,8 @@ pub enum Verification {
     DeclareNode,
     /// List the account in `spec.agreed.permissions`.
     DeclarePermission(Permission),
-    /// Type the account into the console's command for the same vote.
-    Console,
+    /// Type the account into this command of the console, which casts the same vote.
+    Console(&'static str),
 }
 
 impl Verification {
@@ -37,7 +39,13 @@ impl Verification {
                 vec![Self::Import, Self::DeclarePermission(*permission)]
             }
             UnverifiedKey::Grantee(permission, _) => vec![Self::DeclarePermission(*permission)],
-            UnverifiedKey::Account(_) => vec![Self::Console],
+            UnverifiedKey::Account(_) => vec![Self::Console("grantOperator")],
+            UnverifiedKey::Access(_, AccessRule::Writer { table, .. }) => vec![Self::Console(match table.as_str() {
+                DEPLOY_TABLE => "grantDeployAndCreateManager",
+                CNS_TABLE => "grantCNSManager",
+                _ => "grantUserTableManager TABLE",
+            })],
+            UnverifiedKey::Access(..) => vec![Self::Console("grantContractStatusManager CONTRACT")],
         };
         keys.iter().flat_map(ways).collect()
     }
@@ -51,7 +59,7 @@ impl Verification {
             Self::DeclarePermission(_) => {
                 "For an account, get the address from its owner, and add to spec.agreed.permissions of the Group:"
             }
-            Self::Console => "Get the address from its owner, and type it into the console's command for this vote:",
+            Self::Console(_) => "Get the address from its owner, and type it into the console's command for this vote:",
         }
     }
 
@@ -66,7 +74,7 @@ impl Verification {
             Self::DeclarePermission(permission) => {
                 format!("{{permission: {permission}, allow: [ALL_ENTRIES], change: NEXT_NUMBER}}")
             }
-            Self::Console => format!("{program} console --as AGENCY grantOperator ADDRESS"),
+            Self::Console(command) => format!("{program} console --as AGENCY {command} ADDRESS"),
         }
     }
 }

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use althing_cli::status::{Approval, ChainRole, GroupState};
-use althing_governance::{ChangeRequest, GovernanceRefusal, Role};
+use althing_governance::fisco_abi::DEPLOY_TABLE;
+use althing_governance::{AccessRule, ChangeRequest, GovernanceRefusal, Role};
 use althing_operator::governance::{Deployment, Effect, Majority, Tolerance, role_text};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission};
@@ -68,6 +69,7 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
         ),
         ChangeRequest::Frozen(it, true) => t!(cx, "Account {it} is frozen", "冻结账户 {it}", it = named(it)),
         ChangeRequest::Frozen(it, false) => t!(cx, "Account {it} is unfrozen", "解冻账户 {it}", it = named(it)),
+        ChangeRequest::Access(rule, is_set) => access_title(cx, rule, *is_set),
         ChangeRequest::Permission(permission, grantees) => {
             let act = match permission {
                 Permission::Read => t!(cx, "read the group", "读取群组"),
@@ -80,6 +82,71 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
                 t!(cx, "Only those on a new list may {act}", "仅新名单中的成员可以{act}")
             }
         }
+    }
+}
+
+fn access_title(cx: &Context, rule: &AccessRule, is_set: bool) -> String {
+    match rule {
+        AccessRule::Frozen { contract } if is_set => t!(cx, "Contract {contract} is frozen", "冻结合约 {contract}"),
+        AccessRule::Frozen { contract } => t!(cx, "Contract {contract} is unfrozen", "解冻合约 {contract}"),
+        AccessRule::Manager { contract, account: it } => {
+            let it = account(cx, it);
+            if is_set {
+                t!(
+                    cx,
+                    "{it} becomes a manager of contract {contract}",
+                    "{it} 成为合约 {contract} 的管理员"
+                )
+            } else {
+                t!(
+                    cx,
+                    "{it} no longer manages contract {contract}",
+                    "{it} 不再是合约 {contract} 的管理员"
+                )
+            }
+        }
+        AccessRule::Writer { table, account: it } => {
+            let it = account(cx, it);
+            if is_set {
+                t!(
+                    cx,
+                    "{it} becomes a writer of table {table}",
+                    "{it} 获得表 {table} 的写权限"
+                )
+            } else {
+                t!(
+                    cx,
+                    "{it} is no longer a writer of table {table}",
+                    "{it} 失去表 {table} 的写权限"
+                )
+            }
+        }
+    }
+}
+
+fn access_consequence(cx: &Context, rule: &AccessRule, is_set: bool) -> String {
+    match rule {
+        AccessRule::Frozen { .. } if is_set => t!(
+            cx,
+            "Nobody can call or manage the contract until a vote unfreezes it.",
+            "在投票解冻之前，任何人都不能调用或管理该合约。"
+        ),
+        AccessRule::Frozen { .. } => t!(cx, "The contract can be called again.", "该合约恢复可调用。"),
+        AccessRule::Manager { .. } => t!(
+            cx,
+            "A manager can freeze the contract, and choose its managers and writers.",
+            "管理员可以冻结该合约，并决定其管理员和可写账户。"
+        ),
+        AccessRule::Writer { table, .. } if table.as_str() == DEPLOY_TABLE => t!(
+            cx,
+            "While the permission to deploy is open, only this table's writers may deploy, if it has any.",
+            "部署权限开放时，若该表设有可写账户，则只有这些账户可以部署合约。"
+        ),
+        AccessRule::Writer { .. } => t!(
+            cx,
+            "Only a table's writers may write to it. If it has none, everybody may.",
+            "只有名单中的账户可以写入该表；名单为空时，所有账户都可以写入。"
+        ),
     }
 }
 
@@ -189,6 +256,7 @@ impl Consequences {
                 Tone::Info,
                 t!(cx, "Its transactions take effect again.", "该账户的交易恢复生效。"),
             ),
+            Effect::Access { rule, is_set } => all.say(Tone::Warning, access_consequence(cx, rule, *is_set)),
             Effect::Version => all.say(
                 Tone::Warning,
                 t!(

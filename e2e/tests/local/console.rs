@@ -417,10 +417,16 @@ async fn console_grants_and_revokes_rights_and_freezes_contract() {
     let freeze = format!("freezeContract {CONTRACT}");
     let stranger = scene.told("agency-c", &freeze).await;
     assert_eq!((stranger.code, &stranger.value()["code"]), (Some(1), &json!(-51_905)));
-    assert_eq!(scene.json_as("agency-a", &freeze).await["msg"], "success");
+    assert_eq!(scene.json_as("agency-a", &freeze).await["msg"], "vote recorded");
+    assert_eq!(scene.json_as("agency-b", &freeze).await["msg"], "success");
     let status = scene.json(&format!("getContractStatus {CONTRACT}")).await;
     assert!(status.to_string().to_lowercase().contains("frozen"), "{status}");
     let again = scene.told("agency-a", &freeze).await;
     assert_eq!((again.code, &again.value()["code"]), (Some(1), &json!(-51_900)));
-    scene.json_as("agency-b", &format!("unfreezeContract {CONTRACT}")).await;
+    let unfreeze = format!("unfreezeContract {CONTRACT}");
+    let recorded = scene.json_as("agency-b", &unfreeze).await;
+    let change = recorded["vote"]["change"].as_str().unwrap();
+    let mut vote = scene.consortium.althing().unwrap();
+    let voted = vote.args(["vote", change, "--as", "agency-a"]).output().await.unwrap();
+    assert!(String::from_utf8_lossy(&voted.stdout).contains("passed"), "{voted:?}");
 }

@@ -19,12 +19,12 @@ pub(crate) enum DenialReason {
     Account(Address),
     /// The contract is frozen, which blocks all calls to it.
     #[error(
-        "contract {0:#x} is frozen; one of its managers or a seat of the committee can unfreeze it (unfreeze of 0x1007)"
+        "contract {0:#x} is frozen; one of its managers can unfreeze it, unless a vote froze it, and so can a vote of the committee (unfreeze of 0x1007)"
     )]
     Contract(Address),
     /// Deployment is restricted by FISCO's list of deployers, and this account is not on it.
     #[error(
-        "account {0:#x} may not deploy contracts; a vote (grantOperator of 0x1008) or a seat of the committee (insert of \
+        "account {0:#x} may not deploy contracts; a vote of the committee (grantOperator of 0x1008, or insert of \
          _sys_tables_ at 0x1005) can permit it"
     )]
     Deployment(Address),
@@ -45,14 +45,14 @@ pub(crate) enum DenialReason {
         account: Address,
         creator: Address,
     },
-    /// The contract restricts writes to its storage, and the signer is not one of its permitted writers.
+    /// The contract has a list of writers without the signer, and a call to it attempted to change the state.
     #[error(
-        "account {account:#x} may not write to contract {contract:#x}; one of its managers can permit it (grantWrite of 0x1005)"
+        "account {account:#x} may not write to contract {contract:#x}, pay it, or make it send coins, emit events or change other contracts; one of its managers can permit it (grantWrite of 0x1005)"
     )]
     Write {
         /// The transaction's signer.
         account: Address,
-        /// The contract whose storage was to be written.
+        /// The contract that has the list.
         contract: Address,
     },
     /// A FISCO-format transaction or call sent input to an address without code. Inner calls are not checked for this.
@@ -124,11 +124,11 @@ mod tests {
             messages,
             [
                 "account A is frozen; a vote of the committee can unfreeze it (unfreezeAccount of 0x1008)",
-                "contract A is frozen; one of its managers or a seat of the committee can unfreeze it (unfreeze of 0x1007)",
-                "account A may not deploy contracts; a vote (grantOperator of 0x1008) or a seat of the committee (insert of _sys_tables_ at 0x1005) can permit it",
+                "contract A is frozen; one of its managers can unfreeze it, unless a vote froze it, and so can a vote of the committee (unfreeze of 0x1007)",
+                "account A may not deploy contracts; a vote of the committee (grantOperator of 0x1008, or insert of _sys_tables_ at 0x1005) can permit it",
                 "account A may not send: permission send of this group does not admit it; a vote of the committee or an administrator of the permission can add it",
                 "account A may not deploy, and contract A is no factory in permission deploy of this group; a vote of the committee can add either",
-                "account A may not write to contract A; one of its managers can permit it (grantWrite of 0x1005)"
+                "account A may not write to contract A, pay it, or make it send coins, emit events or change other contracts; one of its managers can permit it (grantWrite of 0x1005)"
             ]
         );
     }

@@ -6,7 +6,7 @@
 //! - A block is limited by work instead of gas (`work`), and a transaction that turns out not to fit is undone.
 //! - Execution can be cancelled. The flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
 //!   Code without these is bounded by its length, and a precompiled contract by its work.
-//! - Permissions are checked for each transaction, call frame and `SSTORE` (`rights`), and for authorisations
+//! - Permissions are checked for each transaction and call frame (`rights`), and for authorisations
 //!   (`delegation`).
 //! - The hash opcode, contract addresses and code hashes use the function that the genesis selects (`evmHash`).
 

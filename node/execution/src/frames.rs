@@ -61,26 +61,29 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
     if let Some(recorder) = &mut evm.inspector {
         recorder.begin(&mut evm.ctx, &frame.frame_input);
     }
-    let is_first = frame.depth == 0;
+    let depth = frame.depth;
+    let is_first = depth == 0;
     let in_constructor = !is_first && matches!(evm.frame_stack.get().data, FrameData::Create(_));
-    let Some(denied) = rights::check_frame(&mut evm.ctx, &frame, in_constructor).map_err(TransactError::State)? else {
+    let Some(denied) = rights::check_frame(&mut evm.ctx, &mut frame, in_constructor).map_err(TransactError::State)?
+    else {
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
             set_create_address(&mut evm.ctx, inputs)?;
         }
         let transfer = transfers::of_frame(&evm.ctx, &frame.frame_input);
         let result = match evm.frame_init(frame)? {
-            ItemOrResult::Result(result) => Some(result),
+            ItemOrResult::Result(mut result) => {
+                rights::explain_refused_write(&mut evm.ctx, depth, result.interpreter_result_mut());
+                Some(result)
+            }
             ItemOrResult::Item(_) => None,
         };
         transfers::record(&mut evm.ctx, transfer, result.as_ref());
         return Ok(result);
     };
-    evm.ctx.chain.refused = Some((denied, frame.depth));
     if is_first {
-        evm.ctx.chain.denied = Some(denied);
         count_creation(evm)?;
     }
-    Ok(Some(rights::refusal_result(frame, evm.ctx.chain.output_of(denied))))
+    Ok(Some(rights::refusal_result(frame, evm.ctx.chain.refuse(denied, depth))))
 }
 
 /// Runs the innermost frame until it makes a call or ends. Once the transaction has exceeded a limit, every frame fails
@@ -108,6 +111,7 @@ fn resume<'a>(evm: &mut Machine<'a>) -> Result<FrameInitOrResult<<Machine<'a> as
     let mut next = frame.process_next_action::<_, TransactError>(host, action)?;
     frame.set_finished(next.is_result());
     if let ItemOrResult::Result(result) = &mut next {
+        rights::explain_refused_write(host, frame.depth, result.interpreter_result_mut());
         rights::follow_refusal(host, frame.depth, result.interpreter_result_mut());
         release(frame);
     }

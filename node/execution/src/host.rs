@@ -6,6 +6,7 @@ use alloy_primitives::map::HashMap;
 use althing_types::genesis::StateKind;
 use althing_types::{Address, Bytes, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
+use revm::interpreter::InstructionResult;
 
 use crate::denial::DenialReason;
 use crate::footprint::Footprint;
@@ -35,6 +36,8 @@ pub(crate) struct HostContext<'a> {
     /// The most recent permission denial that no calling frame has recovered from, and the call depth to which its
     /// failure has propagated.
     pub(crate) refused: Option<(DenialReason, usize)>,
+    /// The denial that applies inside a call which a contract's list of writers has made static, and that call's depth.
+    pub(crate) read_only: Option<(DenialReason, usize)>,
     /// Whether the sender's permission `send` must be checked. This is true for a signed transaction in a group that
     /// restricts sending.
     pub(crate) checks_sender: bool,
@@ -43,7 +46,7 @@ pub(crate) struct HostContext<'a> {
     /// Whether the transaction or call is in FISCO's format.
     pub(crate) is_fisco: bool,
     pub(crate) handles: Handles,
-    /// Whether any contract restricts writes to its storage. New restrictions apply from the next block, so this is
+    /// Whether any contract has a list of permitted writers. New restrictions apply from the next block, so this is
     /// read once per transaction.
     pub(crate) has_write_rules: bool,
     /// The kind of state root that the group uses, which determines the work (metered execution time) of a storage
@@ -82,6 +85,7 @@ impl<'a> HostContext<'a> {
             hash,
             denied: None,
             refused: None,
+            read_only: None,
             checks_sender: false,
             revert_status: status::REVERT,
             is_fisco: false,
@@ -104,6 +108,7 @@ impl<'a> HostContext<'a> {
     pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
         self.denied = None;
         self.refused = None;
+        self.read_only = None;
         self.revert_status = status::REVERT;
         self.handles = Handles::default();
         self.meter = Meter::new(work);
@@ -113,9 +118,29 @@ impl<'a> HostContext<'a> {
         self.outputs = HashMap::default();
     }
 
+    /// Returns the denial to report if `result` ends a frame for changing state, inside a call that a contract's list of
+    /// writers has made static.
+    pub(crate) fn write_denial(&self, result: InstructionResult) -> Option<DenialReason> {
+        let (denied, _) = self.read_only?;
+        matches!(
+            result,
+            InstructionResult::StateChangeDuringStaticCall | InstructionResult::CallNotAllowedInsideStatic
+        )
+        .then_some(denied)
+    }
+
+    /// Records that the frame at `depth` is denied, and returns its revert data.
+    pub(crate) fn refuse(&mut self, denied: DenialReason, depth: usize) -> Bytes {
+        self.refused = Some((denied, depth));
+        if depth == 0 {
+            self.denied = Some(denied);
+        }
+        self.output_of(denied)
+    }
+
     /// Returns the revert data for a denied permission. It is cached, because a loop can trigger a denial for little
     /// more than 100 gas each time.
-    pub(crate) fn output_of(&mut self, denied: DenialReason) -> Bytes {
+    fn output_of(&mut self, denied: DenialReason) -> Bytes {
         self.outputs
             .entry(denied)
             .or_insert_with(|| denied.output(self.hash))

@@ -1,4 +1,4 @@
-//! Replacements for the EVM instructions that must also check permissions, count operand-dependent work, or use the
+//! Replacements for the EVM instructions that must also check for cancellation, count operand-dependent work, or use the
 //! group's hash function.
 //!
 //! Their gas costs are Ethereum's. If one exceeds a limit of the transaction, the interpreter loop in `frames` ends the
@@ -15,16 +15,14 @@ use revm::context::ContextError;
 use revm::context_interface::Host as _;
 use revm::handler::instructions::EthInstructions;
 use revm::interpreter::interpreter::EthInterpreter;
-use revm::interpreter::interpreter_types::{InputsTr, LoopControl};
 use revm::interpreter::{
-    Instruction, InstructionContext, InstructionExecResult, InstructionResult, InterpreterAction,
-    instructions as ethereum,
+    Instruction, InstructionContext, InstructionExecResult, InstructionResult, instructions as ethereum,
 };
 use revm::primitives::hardfork::SpecId;
 
 use crate::host::{CANCELLED, Host, check_code};
+use crate::prices;
 use crate::prices::WordChange;
-use crate::{prices, rights};
 
 type Context<'c, 'a> = InstructionContext<'c, Host<'a>, EthInterpreter>;
 
@@ -60,39 +58,20 @@ fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     Ok(())
 }
 
-/// `SSTORE` with a write permission check. The call frame reverts if permission is denied.
+/// Implements `SSTORE`, and counts the work (metered execution time) of the write in place of its gas.
 fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let interpreter = context.interpreter;
     let host = context.host;
-    let contract = interpreter.input.target_address();
-    match rights::check_write(host, contract) {
-        Ok(None) => {
-            let before = interpreter.gas.remaining();
-            ethereum::host::sstore(InstructionContext {
-                interpreter: &mut *interpreter,
-                host: &mut *host,
-            })?;
-            if let Some(change) = WordChange::paid_with(before - interpreter.gas.remaining()) {
-                host.chain.meter.discount(change.gas());
-                host.chain.meter.count(change.work(host.chain.state));
-            }
-            Ok(())
-        }
-        Ok(Some(denied)) => {
-            if interpreter.input.depth() == 0 {
-                host.chain.denied = Some(denied);
-            }
-            host.chain.refused = Some((denied, interpreter.input.depth()));
-            let output = host.chain.output_of(denied);
-            let action = InterpreterAction::new_return(InstructionResult::Revert, output, interpreter.gas);
-            interpreter.bytecode.set_action(action);
-            Err(InstructionResult::Revert)
-        }
-        Err(error) => {
-            host.error = Err(ContextError::Db(error.into()));
-            Err(InstructionResult::FatalExternalError)
-        }
+    let before = interpreter.gas.remaining();
+    ethereum::host::sstore(InstructionContext {
+        interpreter: &mut *interpreter,
+        host: &mut *host,
+    })?;
+    if let Some(change) = WordChange::paid_with(before - interpreter.gas.remaining()) {
+        host.chain.meter.discount(change.gas());
+        host.chain.meter.count(change.work(host.chain.state));
     }
+    Ok(())
 }
 
 /// Implements `LOG0` to `LOG4`, and counts additional work (metered execution time) for large data.

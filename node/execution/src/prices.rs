@@ -24,7 +24,7 @@ pub(crate) const SURCHARGES: [u8; 256] = {
             DIV | SDIV | MOD | SMOD => 11,
             ADDMOD => 16,
             MULMOD => 28,
-            // The check of the writer's rights reads words of a system contract.
+            // Unlike a warm read, which has the same gas, a write also adds an entry to the journal.
             SSTORE => 100,
             CALL | CALLCODE | DELEGATECALL | STATICCALL => 150,
             KECCAK256 => 170,
@@ -62,6 +62,11 @@ pub(crate) const DELEGATED_CALL_WORK: u64 = 300;
 /// The work (metered execution time) of checking an account's permission `send` when sending is restricted, which reads
 /// one cold slot. The costs of creations and authorisations already include their checks.
 pub(crate) const SEND_CHECK_WORK: u64 = 2_100;
+/// The work (metered execution time) of checking a called contract's list of writers, if any contract has such a list.
+pub(crate) const WRITER_CHECK_WORK: u64 = 100;
+/// The additional work (metered execution time) of a transaction's first check of a contract's list of writers, which
+/// computes slot numbers and reads cold storage.
+pub(crate) const COLD_WRITER_CHECK_WORK: u64 = 2_100;
 /// The work (metered execution time) that a transaction must have used per byte of output for its receipt to keep that
 /// output.
 ///

@@ -1,4 +1,4 @@
-//! Permission checks on every transaction, call, creation and storage write.
+//! Permission checks on every transaction, call and creation.
 //!
 //! The system contracts in `system/` maintain the lists that are checked here. Checks change no state, and read only
 //! one or two storage slots per block if nothing is restricted.
@@ -8,7 +8,7 @@ use althing_types::{Address, Bytes, RecoveredTransaction, StateError, StateReade
 use revm::context::{Block, JournalTr, Transaction};
 use revm::handler::FrameResult;
 use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
-use revm::interpreter::{CallOutcome, CreateOutcome, Gas, InstructionResult, InterpreterResult};
+use revm::interpreter::{CallInputs, CallOutcome, CreateOutcome, Gas, InstructionResult, InterpreterResult};
 
 use crate::denial::DenialReason;
 use crate::host::Host;
@@ -16,11 +16,15 @@ use crate::transaction::of_envelope;
 use crate::{InvalidReason, prices, system};
 
 /// Returns the reason to deny a call or creation, if any. The signer's permissions apply at every call depth.
+///
+/// A call to a contract whose list of writers lacks the signer is turned into a static call.
 pub(crate) fn check_frame(
     host: &mut Host<'_>,
-    frame: &FrameInit,
+    frame: &mut FrameInit,
     in_constructor: bool,
 ) -> Result<Option<DenialReason>, StateError> {
+    // Earlier frames at this depth or deeper have ended.
+    host.chain.read_only.take_if(|(_, depth)| *depth >= frame.depth);
     // The transaction's authorisations were refused.
     if frame.depth == 0 && host.chain.denied.is_some() {
         return Ok(host.chain.denied);
@@ -37,7 +41,7 @@ pub(crate) fn check_frame(
             return Ok(Some(DenialReason::Unlisted(Permission::Send, account)));
         }
     }
-    match &frame.frame_input {
+    match &mut frame.frame_input {
         FrameInput::Call(inputs) => {
             let mut contract = inputs.bytecode_address;
             // Without input it is a plain transfer, for which the SM edition has no other format.
@@ -62,8 +66,13 @@ pub(crate) fn check_frame(
                 }
                 contract = delegate;
             }
-            let is_frozen = has_code && system::is_contract_frozen(host, contract)?;
-            Ok(is_frozen.then_some(DenialReason::Contract(contract)))
+            if !has_code {
+                return Ok(None);
+            }
+            if system::is_contract_frozen(host, contract)? {
+                return Ok(Some(DenialReason::Contract(contract)));
+            }
+            apply_write_list(host, inputs, frame.depth)
         }
         // A constructor may create contracts, because a permitted deployer chose its code. Contracts that it calls do
         // not inherit this.
@@ -89,15 +98,39 @@ fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
     account.info.code.as_ref()?.eip7702_address()
 }
 
-/// Returns the reason to deny the signer a write to `contract`, if any.
-pub(crate) fn check_write(host: &mut Host<'_>, contract: Address) -> Result<Option<DenialReason>, StateError> {
-    if !host.chain.has_write_rules {
+/// Makes a call static if the called contract's list of writers lacks the signer. Returns the reason to deny the call if
+/// it also sends value, which a static call cannot do.
+fn apply_write_list(
+    host: &mut Host<'_>,
+    inputs: &mut CallInputs,
+    depth: usize,
+) -> Result<Option<DenialReason>, StateError> {
+    let contract = inputs.target_address;
+    // DELEGATECALL and CALLCODE continue in the caller's account, whose list has been applied already.
+    if !host.chain.has_write_rules || inputs.is_static || contract != inputs.bytecode_address {
         return Ok(None);
     }
     let account = host.tx.caller();
     let height = host.block.number().saturating_to();
-    let may = system::may_write(host, contract, account, height)?;
-    Ok((!may).then_some(DenialReason::Write { account, contract }))
+    if system::may_write(host, contract, account, height)? {
+        return Ok(None);
+    }
+    let denied = DenialReason::Write { account, contract };
+    if inputs.transfers_value() {
+        return Ok(Some(denied));
+    }
+    inputs.is_static = true;
+    host.chain.read_only = Some((denied, depth));
+    Ok(None)
+}
+
+/// If the frame at `depth` has halted because a list of writers forbids changes, turns its result into a revert with a
+/// message. The halt would consume all gas and explain nothing.
+pub(crate) fn explain_refused_write(host: &mut Host<'_>, depth: usize, result: &mut InterpreterResult) {
+    if let Some(denied) = host.chain.write_denial(result.result) {
+        result.result = InstructionResult::Revert;
+        result.output = host.chain.refuse(denied, depth);
+    }
 }
 
 /// Tracks a permission denial as a call frame ends. If the denial leads to the revert of the whole transaction, its

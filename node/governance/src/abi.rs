@@ -35,6 +35,9 @@ sol! {
         /// Votes to replace all entries of the permission `read`, `send` or `deploy`. `entries` is a comma-separated
         /// list, or `nobody`.
         function votePermission(string permission, string entries, uint64 number, uint64 seen) returns (int256 code, string reason);
+        /// Votes to set or clear an access rule: `frozen/CONTRACT`, `manager/CONTRACT/ACCOUNT` or
+        /// `writer/TABLE/ACCOUNT`.
+        function voteAccess(string rule, bool isSet, uint64 number, uint64 seen) returns (int256 code, string reason);
         /// Withdraws the caller's vote on a node's role, if it was cast in block `votedIn`.
         function withdrawRole(string node, uint64 votedIn) returns (int256 code, string reason);
         /// Withdraws the caller's vote on an account's committee weight, if it was cast in block `votedIn`.
@@ -50,6 +53,8 @@ sol! {
         function withdrawAccount(address account, uint64 votedIn) returns (int256 code, string reason);
         /// Withdraws the caller's vote on a permission, if it was cast in block `votedIn`.
         function withdrawPermission(string permission, uint64 votedIn) returns (int256 code, string reason);
+        /// Withdraws the caller's vote on an access rule, if it was cast in block `votedIn`.
+        function withdrawAccess(string rule, uint64 votedIn) returns (int256 code, string reason);
         /// Retries an approved change of a node's role that was set aside after being blocked for too long, for example
         /// by too few live sealers.
         function advance(bytes32 id) returns (int256 code, string reason);
@@ -141,6 +146,13 @@ pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
             seen,
         }
         .abi_encode(),
+        ChangeRequest::Access(rule, is_set) => voteAccessCall {
+            rule: rule.to_string(),
+            isSet: *is_set,
+            number,
+            seen,
+        }
+        .abi_encode(),
         ChangeRequest::Permission(permission, grantees) => votePermissionCall {
             permission: permission.to_string(),
             entries: grantees.to_string(),
@@ -178,6 +190,11 @@ pub fn withdraw(subject: &Subject, voted_in: u64) -> Bytes {
         .abi_encode(),
         Subject::Permission(permission) => withdrawPermissionCall {
             permission: permission.to_string(),
+            votedIn: voted_in,
+        }
+        .abi_encode(),
+        Subject::Access(rule) => withdrawAccessCall {
+            rule: rule.to_string(),
             votedIn: voted_in,
         }
         .abi_encode(),
@@ -222,6 +239,12 @@ pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
 pub fn decode_recover(input: &[u8]) -> Option<Recovery> {
     let call = recoverCall::abi_decode_raw(input.get(4..)?).ok()?;
     Recovery::decode(&call.document).ok()
+}
+
+/// Extracts the code and the reason from the return data of a vote or a withdrawal, or returns `None` if that is malformed.
+pub fn decode_result(answer: &[u8]) -> Option<(i64, String)> {
+    let result = voteAccessCall::abi_decode_returns(answer).ok()?;
+    Some((result.code.try_into().ok()?, result.reason))
 }
 
 /// Encodes the query for the whole governance state.

@@ -7,6 +7,7 @@ use althing_types::permissions::{Grantees, Permission};
 use althing_types::{Address, B256, NodeId};
 
 use crate::Role;
+use crate::access::AccessRule;
 
 /// The hash that identifies a proposed governance change.
 pub type ChangeId = B256;
@@ -14,7 +15,7 @@ pub type ChangeId = B256;
 /// The domain separator that distinguishes a change's id from all other hashes.
 const DOMAIN: &str = "althing/vote/v1";
 
-/// Something that a governance vote can change. The changes of each subject are numbered separately.
+/// Something that a governance vote can change. Each change of a subject has a higher number than the last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
     /// A node's role.
@@ -31,6 +32,8 @@ pub enum Subject {
     Account(Address),
     /// The complete list of those who are granted a permission.
     Permission(Permission),
+    /// Whether an access rule of a contract or a table is set.
+    Access(AccessRule),
 }
 
 impl Subject {
@@ -50,6 +53,7 @@ impl Subject {
             Self::Operator(account) => (4, account.to_vec()),
             Self::Account(account) => (5, account.to_vec()),
             Self::Permission(permission) => (6, vec![*permission as u8]),
+            Self::Access(rule) => (7, rule.to_string().into_bytes()),
         }
     }
 
@@ -62,6 +66,7 @@ impl Subject {
             4 => Some(Self::Operator(Address::new(name.try_into().ok()?))),
             5 => Some(Self::Account(Address::new(name.try_into().ok()?))),
             6 => Permission::from_number(u8::from_be_bytes(name.try_into().ok()?)).map(Self::Permission),
+            7 => str::from_utf8(name).ok()?.parse().ok().map(Self::Access),
             _ => None,
         }
     }
@@ -76,7 +81,8 @@ pub enum Value {
     Number(u32),
     /// The value of a system configuration key; empty if no vote has set it.
     Text(String),
-    /// Whether an account may deploy contracts where that is restricted (operator status), or whether it is frozen.
+    /// Whether an account may deploy contracts where that is restricted (operator status), whether it is frozen, or
+    /// whether an access rule is set.
     Flag(bool),
     /// The list of those who are granted a permission.
     Grantees(Grantees),
@@ -125,6 +131,8 @@ pub enum ChangeRequest {
     Frozen(Address, bool),
     /// Grant a permission to exactly these grantees, replacing the previous list.
     Permission(Permission, Grantees),
+    /// Set (`true`) or clear an access rule of a contract or a table.
+    Access(AccessRule, bool),
 }
 
 impl ChangeRequest {
@@ -141,6 +149,7 @@ impl ChangeRequest {
             (Subject::Permission(permission), Value::Grantees(grantees)) => {
                 Self::Permission(*permission, grantees.clone())
             }
+            (Subject::Access(rule), Value::Flag(is_set)) => Self::Access(rule.clone(), *is_set),
             _ => return None,
         })
     }
@@ -155,6 +164,7 @@ impl ChangeRequest {
             Self::Operator(account, _) => Subject::Operator(*account),
             Self::Frozen(account, _) => Subject::Account(*account),
             Self::Permission(permission, _) => Subject::Permission(*permission),
+            Self::Access(rule, _) => Subject::Access(rule.clone()),
         }
     }
 
@@ -164,7 +174,7 @@ impl ChangeRequest {
             Self::Role(_, role) => Value::Role(*role),
             Self::Weight(_, number) | Self::Threshold(number) => Value::Number(*number),
             Self::Config(_, text) => Value::Text(text.clone()),
-            Self::Operator(_, is) | Self::Frozen(_, is) => Value::Flag(*is),
+            Self::Operator(_, is) | Self::Frozen(_, is) | Self::Access(_, is) => Value::Flag(*is),
             Self::Permission(_, grantees) => Value::Grantees(grantees.clone()),
         }
     }

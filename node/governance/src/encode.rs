@@ -61,6 +61,8 @@ struct Document {
     /// The queue of accounts that wait for the node-restart lease. Like `recoveries`, it is omitted while empty.
     line: Option<Vec<LeaseWaiterRow>>,
     recoveries: Option<Vec<RecoveredHeight>>,
+    /// The number of changes of access rules that have passed; omitted while it is 0.
+    access_changes: Option<u64>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -115,6 +117,7 @@ struct CounterRow {
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
 struct VoteRow {
     kind: u8,
     subject: Vec<u8>,
@@ -124,6 +127,8 @@ struct VoteRow {
     force: bool,
     height: u64,
     unix_ms: u64,
+    /// The sequence number of the change; present only for an access rule.
+    number: Option<u64>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -208,6 +213,7 @@ impl Governance {
             epoch_since: self.epoch_since.unwrap_or(0),
             line: (!self.line.is_empty()).then(|| self.line.iter().map(place_row).collect()),
             recoveries: (!self.recoveries.is_empty()).then(|| self.recoveries.clone()),
+            access_changes: Some(self.access_changes).filter(|count| *count != 0),
         };
         let mut bytes = vec![LAYOUT];
         if let Some(permissions) = PermissionsDocument::of(&self.permissions, &proposed) {
@@ -280,6 +286,7 @@ impl Document {
                 (kind, bytes) => Value::from_parts(kind, bytes),
             };
             let vote = Vote {
+                number: row.number,
                 to: to.ok_or(DecodeError::Form("a vote's value"))?,
                 force: row.force,
                 at: BlockTime {
@@ -330,6 +337,7 @@ impl Document {
             lease: self.lease.into_iter().next().map(lease),
             line: self.line.into_iter().flatten().map(place).collect(),
             recoveries: self.recoveries.unwrap_or_default(),
+            access_changes: self.access_changes.unwrap_or_default(),
             operators,
             frozen,
             permissions,
@@ -410,6 +418,7 @@ fn vote_rows<'a>(
             force: vote.force,
             height: vote.at.height,
             unix_ms: vote.at.unix_ms,
+            number: vote.number,
         }
     })
 }

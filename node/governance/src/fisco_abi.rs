@@ -32,6 +32,14 @@ pub const CHAIN_GOVERNANCE: Address = address!("00000000000000000000000000000000
 pub const DEPLOY_TABLE: &str = "_sys_tables_";
 /// The name of the system table whose write permission lets an account write to the contract name service.
 pub const CNS_TABLE: &str = "_sys_cns_";
+/// The maximum length of a table's name, in bytes.
+pub const TABLE_NAME_BYTES: usize = 48;
+
+/// Returns whether `name` consists of the characters that names of tables and fields may contain.
+pub fn has_only_name_characters(name: &[u8]) -> bool {
+    name.iter()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"$_@".contains(byte))
+}
 
 /// The voting weight of a committee seat that `grantCommitteeMember` creates.
 pub const FIRST_WEIGHT: u32 = 1;

@@ -23,12 +23,14 @@
 //! - `change` defines what can be voted on, and `vote` counts the votes.
 //! - `membership`, `config`, `permissions` and `version` have the rules for roles, settings, permissions and the
 //!   protocol version.
+//! - `access` defines the rules about single contracts and tables that votes can change.
 //! - `proof` records liveness attestations, and `lease` grants leases.
 //! - `recovery` restarts a group that has permanently lost its quorum.
 //! - `event` and `refusal` are the results of calls.
 //! - `abi`, `fisco_abi` and `logs` are the Solidity interfaces and events of the system contracts.
 
 pub mod abi;
+mod access;
 mod change;
 mod config;
 mod encode;
@@ -49,6 +51,7 @@ mod time;
 mod version;
 mod vote;
 
+pub use access::{AccessRule, AccessRuleError, TableName};
 pub use change::{Change, ChangeId, ChangeRequest, Subject, Value};
 pub use config::{PROTOCOL_VERSION, SystemConfig, check_setting, setting_names};
 pub use encode::DecodeError;

@@ -31,6 +31,7 @@ pub fn subject_name(subject: &Subject) -> String {
         Subject::Operator(account) => format!("operator {account:#x}"),
         Subject::Account(account) => format!("account {account:#x}"),
         Subject::Permission(permission) => format!("permission {permission}"),
+        Subject::Access(rule) => format!("access {rule}"),
     }
 }
 

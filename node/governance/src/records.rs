@@ -25,6 +25,8 @@ pub struct Vote {
     pub force: bool,
     /// The block in which the vote was cast.
     pub at: BlockTime,
+    /// The sequence number of the change, if the subject is an access rule. Other subjects have a counter of their own.
+    pub(crate) number: Option<u64>,
 }
 
 /// The reason why the next step of an approved role change cannot be applied.

@@ -55,6 +55,9 @@ pub struct Governance {
     /// For each subject (the node, account or setting voted on) that a vote has ever changed, the sequence number of
     /// its last change.
     pub(crate) counters: BTreeMap<Subject, u64>,
+    /// The number of changes of access rules that have passed. These subjects have no entry in `counters`, which would
+    /// otherwise grow with every contract and table.
+    pub(crate) access_changes: u64,
     pub(crate) votes: BTreeMap<Subject, BTreeMap<Address, Vote>>,
     /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject (the
     /// node, account or setting voted on).
@@ -101,6 +104,7 @@ impl Governance {
             epoch_since: None,
             config: version.into_iter().collect(),
             counters: BTreeMap::new(),
+            access_changes: 0,
             votes: BTreeMap::new(),
             ended: BTreeMap::new(),
             approved: VecDeque::new(),
@@ -201,7 +205,17 @@ impl Governance {
 
     /// Returns the sequence number that a vote for the next change of `subject` must carry.
     pub fn next_number(&self, subject: &Subject) -> u64 {
+        if let Subject::Access(_) = subject {
+            // A change keeps its number while it has votes, even if other rules change meanwhile. When it passes, the shared
+            // counter moves beyond every number that a vote can have carried.
+            let open = self.newest_vote(subject).and_then(|vote| vote.number);
+            return open.unwrap_or(self.access_changes.saturating_add(1));
+        }
         self.counters.get(subject).copied().unwrap_or(0).saturating_add(1)
+    }
+
+    fn newest_vote(&self, subject: &Subject) -> Option<&Vote> {
+        self.votes.get(subject)?.values().max_by_key(|vote| vote.at.height)
     }
 
     /// Returns the open votes, by subject (the node, account or setting voted on) and voting account.
@@ -263,6 +277,9 @@ impl Governance {
     }
 
     /// Returns the current value of `subject`, ignoring changes that are approved but not yet applied.
+    ///
+    /// Access rules are stored outside this state. For such a subject, this returns the value that its newest open vote
+    /// would replace, and the result has no meaning if there is no open vote.
     pub fn value(&self, subject: &Subject) -> Value {
         match subject {
             Subject::Node(node) => Value::Role(self.role(node)),
@@ -271,6 +288,10 @@ impl Governance {
             Subject::Config(key) => Value::Text(self.config(key).unwrap_or_default().to_owned()),
             Subject::Operator(account) => Value::Flag(self.operators.contains_key(account)),
             Subject::Account(account) => Value::Flag(self.frozen.contains(account)),
+            Subject::Access(_) => Value::Flag(
+                self.newest_vote(subject)
+                    .is_some_and(|vote| vote.to == Value::Flag(false)),
+            ),
             Subject::Permission(permission) => Value::Grantees(self.permissions.get(*permission).clone()),
         }
     }

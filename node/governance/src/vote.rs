@@ -56,6 +56,7 @@ impl Governance {
             to: ballot.request.to(),
             force: ballot.force,
             at: now,
+            number: matches!(subject, Subject::Access(_)).then_some(next),
         };
         let change = self.change(&ballot.request, ballot.force);
         let id = change.id(self.genesis, self.epoch);
@@ -73,6 +74,28 @@ impl Governance {
         }
         self.pass(now, change, id);
         Ok(GovernanceOutcome::Passed)
+    }
+
+    /// Casts a vote for the next change of the request's subject, based on the current block. FISCO's interfaces vote in
+    /// this way, because they have no arguments for a sequence number or a height.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the account lacks a required committee seat, or the change is invalid or has no effect.
+    pub fn vote_for_next(
+        &mut self,
+        now: BlockTime,
+        account: Address,
+        request: ChangeRequest,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        // The number of an access rule's change depends on which votes are still open.
+        self.expire(now);
+        let ballot = Ballot {
+            number: self.next_number(&request.subject()),
+            request,
+            force: false,
+        };
+        self.vote(now, account, &ballot, now.height)
     }
 
     /// Withdraws the governance vote that `account` cast on `subject` at height `voted_in`, never a later one.
@@ -176,8 +199,17 @@ impl Governance {
         Change {
             request: request.clone(),
             number: self.next_number(&subject),
-            from: self.target_value(&subject),
+            from: self.replaced_value(request),
             force,
+        }
+    }
+
+    /// Returns the value that `request` would replace. For an access rule this is the opposite of the requested value,
+    /// because the system contracts refuse a vote that would change nothing.
+    fn replaced_value(&self, request: &ChangeRequest) -> Value {
+        match request {
+            ChangeRequest::Access(_, is_set) => Value::Flag(!is_set),
+            _ => self.target_value(&request.subject()),
         }
     }
 
@@ -212,7 +244,7 @@ impl Governance {
             crate::config::check_setting(key, value)?;
         }
         // Compare with the target, not the current role: a vote for the current role cancels a pending change.
-        if self.target_value(&request.subject()) == request.to() {
+        if self.replaced_value(request) == request.to() {
             return Err(GovernanceRefusal::NoChange);
         }
         match request {
@@ -231,7 +263,11 @@ impl Governance {
             ChangeRequest::Frozen(account, true) if self.seats.contains_key(account) => {
                 Err(GovernanceRefusal::SeatCannotBeFrozen(*account))
             }
-            ChangeRequest::Frozen(..) => Ok(()),
+            // Without a committee any one vote passes, so any account could take over any contract.
+            ChangeRequest::Access(rule, _) if self.seats.is_empty() && rule.contract().is_some() => {
+                Err(GovernanceRefusal::NoCommittee)
+            }
+            ChangeRequest::Frozen(..) | ChangeRequest::Access(..) => Ok(()),
             ChangeRequest::Permission(permission, grantees) => self.check_proposal(voter, *permission, grantees),
         }
     }
@@ -370,7 +406,9 @@ impl Governance {
     /// subject. A role change is queued; any other is applied at once.
     pub(crate) fn pass(&mut self, now: BlockTime, change: Change, id: ChangeId) {
         let subject = change.request.subject();
-        self.counters.insert(subject.clone(), change.number);
+        if !matches!(subject, Subject::Access(_)) {
+            self.counters.insert(subject.clone(), change.number);
+        }
         self.votes.remove(&subject);
         // Votes signed earlier now carry an outdated number.
         self.ended.retain(|(found, _), _| *found != subject);
@@ -413,6 +451,8 @@ impl Governance {
             ChangeRequest::Frozen(account, true) => drop(self.frozen.insert(*account)),
             ChangeRequest::Frozen(account, false) => drop(self.frozen.remove(account)),
             ChangeRequest::Permission(permission, grantees) => self.permissions.set(*permission, grantees.clone()),
+            // The system contract that received the vote stores the rule itself.
+            ChangeRequest::Access(..) => self.access_changes = self.access_changes.saturating_add(1),
         }
         if subject.changes_committee() {
             self.begin_epoch(now);

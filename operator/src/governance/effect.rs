@@ -3,7 +3,8 @@
 
 use std::fmt;
 
-use althing_governance::{ChangeRequest, Governance, PROTOCOL_VERSION, Role};
+use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
+use althing_governance::{AccessRule, ChangeRequest, Governance, PROTOCOL_VERSION, Role};
 use althing_types::permissions::{Grantee, Permission};
 use althing_types::{Address, FaultModel};
 
@@ -42,6 +43,11 @@ pub enum Effect {
     Permission {
         added: Vec<Grantee>,
         removed: Vec<Grantee>,
+    },
+    /// An access rule of a contract or a table is set or cleared.
+    Access {
+        rule: AccessRule,
+        is_set: bool,
     },
     /// The protocol version rises.
     Version,
@@ -134,6 +140,10 @@ impl Effect {
                     removed: before.difference(after).cloned().collect(),
                 }
             }
+            ChangeRequest::Access(rule, is_set) => Self::Access {
+                rule: rule.clone(),
+                is_set: *is_set,
+            },
             ChangeRequest::Config(key, _) if key == PROTOCOL_VERSION => Self::Version,
             ChangeRequest::Config(key, _) => Self::Setting {
                 key: key.clone(),
@@ -217,6 +227,7 @@ impl Effect {
                 let removed = removed.iter().map(|entry| format!("removes {}", names.grantee(entry)));
                 added.chain(removed).collect::<Vec<_>>().join("; ")
             }
+            Self::Access { rule, is_set } => access_text(rule, *is_set),
             Self::Version => String::from(
                 "passes once every sealer's program supports it; cannot be undone, and observers with older programs stop",
             ),
@@ -225,6 +236,33 @@ impl Effect {
                 voted: Some(value),
             } => format!("replaces the {key} of {value} that an earlier vote set"),
             Self::Setting { key, voted: None } => format!("replaces the {key} of the genesis"),
+        }
+    }
+}
+
+/// Describes the consequence of setting or clearing an access rule. The subject of the change names the account.
+fn access_text(rule: &AccessRule, is_set: bool) -> String {
+    let may = if is_set { "may" } else { "may no longer" };
+    match rule {
+        AccessRule::Frozen { .. } if is_set => {
+            "nobody can call or manage the contract until a vote unfreezes it".to_owned()
+        }
+        AccessRule::Frozen { .. } => "the contract can be called again".to_owned(),
+        AccessRule::Manager { .. } => {
+            format!("the account {may} freeze the contract and choose its managers and writers")
+        }
+        AccessRule::Writer { table, .. } => {
+            let act = match table.as_str() {
+                DEPLOY_TABLE => "deploy while the permission deploy is open",
+                CNS_TABLE => "register names of contracts",
+                _ => "write to the table",
+            };
+            let others = if is_set {
+                "accounts that are not on the list may not"
+            } else {
+                "if the list becomes empty, everybody may"
+            };
+            format!("the account {may} {act}; {others}")
         }
     }
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use althing_crds::v1alpha1::{PermissionName, PermissionStatus};
-use althing_governance::{ChangeId, ChangeRequest, Governance, Role, Subject, Value};
+use althing_governance::{AccessRule, ChangeId, ChangeRequest, Governance, Role, Subject, Value};
 use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, NodeId};
 use serde::{Serialize, Serializer};
@@ -40,13 +40,15 @@ pub enum UnverifiedKey {
     Grantee(Permission, Grantee),
     /// An account that would get a right that manifests cannot declare, such as the operator role.
     Account(Address),
+    /// An account that this rule would make a manager of a contract or a writer of a table.
+    Access(Address, AccessRule),
 }
 
 impl fmt::Display for UnverifiedKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Node(id) => write!(f, "node {id}"),
-            Self::Seat(account) | Self::Account(account) => write!(f, "account {account}"),
+            Self::Seat(account) | Self::Account(account) | Self::Access(account, _) => write!(f, "account {account}"),
             Self::Grantee(_, grantee) => write!(f, "{grantee}"),
         }
     }
@@ -84,6 +86,13 @@ impl<'a> Names<'a> {
             Subject::Operator(account) => format!("operator {}", self.agency(account)),
             Subject::Account(account) => format!("frozen {}", self.agency(account)),
             Subject::Permission(permission) => format!("permission {permission}"),
+            Subject::Access(AccessRule::Frozen { contract }) => format!("frozen contract {contract}"),
+            Subject::Access(AccessRule::Manager { contract, account }) => {
+                format!("manager {} of contract {contract}", self.agency(account))
+            }
+            Subject::Access(AccessRule::Writer { table, account }) => {
+                format!("writer {} of table {table}", self.agency(account))
+            }
         }
     }
 
@@ -170,6 +179,14 @@ impl<'a> Names<'a> {
         match request {
             ChangeRequest::Weight(_, 0) => format!("{subject} is to lose its seat"),
             ChangeRequest::Weight(_, weight) => format!("{subject} is to have a seat of weight {weight}"),
+            ChangeRequest::Access(AccessRule::Frozen { contract }, true) => {
+                format!("contract {contract} is to be frozen")
+            }
+            ChangeRequest::Access(AccessRule::Frozen { contract }, false) => {
+                format!("contract {contract} is to be unfrozen")
+            }
+            ChangeRequest::Access(_, true) => format!("{subject} is to be added"),
+            ChangeRequest::Access(_, false) => format!("{subject} is to be removed"),
             _ => format!("{subject} is to be {}", self.value(&request.to())),
         }
     }
@@ -211,8 +228,15 @@ impl<'a> Names<'a> {
             ChangeRequest::Operator(account, is_granted) => {
                 (*is_granted && !is_named(account)).then_some(UnverifiedKey::Account(*account))
             }
+            ChangeRequest::Access(
+                rule @ (AccessRule::Manager { account, .. } | AccessRule::Writer { account, .. }),
+                is_set,
+            ) => (*is_set && !is_named(account)).then(|| UnverifiedKey::Access(*account, rule.clone())),
             // Unfreezing only restores the rights that an account had.
-            ChangeRequest::Frozen(..) | ChangeRequest::Threshold(_) | ChangeRequest::Config(..) => None,
+            ChangeRequest::Frozen(..)
+            | ChangeRequest::Access(AccessRule::Frozen { .. }, _)
+            | ChangeRequest::Threshold(_)
+            | ChangeRequest::Config(..) => None,
         };
         key.into_iter().collect()
     }

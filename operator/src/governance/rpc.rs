@@ -142,6 +142,20 @@ pub fn parse_submission(response: &Value, count: usize) -> Result<(), ResponseEr
     Ok(())
 }
 
+/// Builds a request for a transaction's receipt in FISCO's format, which includes the return data.
+pub fn receipt_request(group: althing_types::GroupId, hash: B256) -> Value {
+    batch([("getTransactionReceipt", json!([group, hash]))])
+}
+
+/// Extracts the code and the reason that the governance contract returned from a response to [`receipt_request`].
+/// Returns `None` if there is no such receipt yet.
+pub fn parse_receipt(response: &Value) -> Option<(i64, String)> {
+    let receipt: Value = parse_result(response, 0).ok()?;
+    let output: Bytes = receipt.get("output")?.as_str()?.parse().ok()?;
+    let (code, reason) = abi::decode_result(&output)?;
+    Some((code, shortened(&reason, 100)))
+}
+
 /// Decodes the result of the request `id` of a batch.
 fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, ResponseError> {
     let result = jsonrpc::find(response, id).and_then(jsonrpc::result);

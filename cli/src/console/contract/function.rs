@@ -6,7 +6,7 @@ use althing_governance::fisco_abi::{
     Accounts, CHAIN_GOVERNANCE, CONSENSUS, Committee, Configuration, Consensus, FIRST_WEIGHT, LIFE_CYCLE, LifeCycle,
     PERMISSION, Permission, SYSTEM_CONFIG,
 };
-use althing_governance::{ChangeRequest, Role};
+use althing_governance::{AccessRule, ChangeRequest, Role};
 
 use super::Call;
 use crate::console::argument::Argument;
@@ -46,13 +46,13 @@ pub(crate) enum Function {
     GrantStatusManager,
     /// Revokes an account's right to freeze and unfreeze a contract.
     RevokeStatusManager,
-    /// Grants an account write access to the named system table.
+    /// Votes to grant an account write access to the named system table.
     Grant(&'static str),
-    /// Revokes an account's write access to the named system table.
+    /// Votes to revoke an account's write access to the named system table.
     Revoke(&'static str),
-    /// Grants an account write access to a user table.
+    /// Votes to grant an account write access to a user table.
     GrantTable,
-    /// Revokes an account's write access to a user table.
+    /// Votes to revoke an account's write access to a user table.
     RevokeTable,
     /// Grants an account write access to a contract.
     GrantWrite,
@@ -155,7 +155,7 @@ impl Function {
     }
 
     /// Returns the governance change that this call votes for. Returns `None` if the function needs no committee vote,
-    /// or if the arguments do not match.
+    /// or if the arguments do not match. A contract's manager makes the returned change without a vote.
     pub(crate) fn change_request(self, arguments: &[Argument]) -> Option<ChangeRequest> {
         Some(match (self, arguments) {
             (Self::AddSealer, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Sealer),
@@ -173,6 +173,22 @@ impl Function {
             (Self::RevokeOperator, [Argument::Address(account)]) => ChangeRequest::Operator(*account, false),
             (Self::FreezeAccount, [Argument::Address(account)]) => ChangeRequest::Frozen(*account, true),
             (Self::UnfreezeAccount, [Argument::Address(account)]) => ChangeRequest::Frozen(*account, false),
+            (Self::FreezeContract | Self::UnfreezeContract, [Argument::Address(contract)]) => {
+                ChangeRequest::Access(AccessRule::frozen(*contract), self == Self::FreezeContract)
+            }
+            (
+                Self::GrantStatusManager | Self::RevokeStatusManager,
+                [Argument::Address(contract), Argument::Address(account)],
+            ) => ChangeRequest::Access(
+                AccessRule::manager(*contract, *account),
+                self == Self::GrantStatusManager,
+            ),
+            (Self::Grant(table) | Self::Revoke(table), [Argument::Address(account)]) => {
+                ChangeRequest::Access(AccessRule::writer(table, *account)?, matches!(self, Self::Grant(_)))
+            }
+            (Self::GrantTable | Self::RevokeTable, [Argument::Text(table), Argument::Address(account)]) => {
+                ChangeRequest::Access(AccessRule::writer(table, *account)?, self == Self::GrantTable)
+            }
             (Self::UpdateThreshold, [Argument::Number(percent)]) => {
                 ChangeRequest::Threshold(u32::try_from(*percent).ok()?)
             }
@@ -214,8 +230,16 @@ mod tests {
     #[test]
     fn single_account_function_makes_no_change_request() {
         let account = [Argument::Address(althing_types::Address::ZERO)];
-        assert_eq!(Function::FreezeContract.change_request(&account), None);
-        for voted in [Function::GrantMember, Function::GrantOperator, Function::FreezeAccount] {
+        let pair = [althing_types::Address::ZERO; 2].map(Argument::Address);
+        assert_eq!(Function::GrantWrite.change_request(&pair), None);
+        assert!(Function::GrantStatusManager.change_request(&pair).is_some());
+        for voted in [
+            Function::GrantMember,
+            Function::GrantOperator,
+            Function::FreezeAccount,
+            Function::FreezeContract,
+            Function::Grant("_sys_cns_"),
+        ] {
             assert!(voted.change_request(&account).is_some(), "{voted:?}");
         }
     }

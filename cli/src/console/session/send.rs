@@ -240,6 +240,7 @@ impl Session {
             | ChangeRequest::Config(..)
             | ChangeRequest::Operator(..)
             | ChangeRequest::Permission(..)
+            | ChangeRequest::Access(..)
             | ChangeRequest::Frozen(..) => "",
         };
         Tally {
@@ -270,6 +271,7 @@ impl Session {
             | ChangeRequest::Threshold(_)
             | ChangeRequest::Operator(..)
             | ChangeRequest::Permission(..)
+            | ChangeRequest::Access(..)
             | ChangeRequest::Frozen(..) => None,
         }
     }

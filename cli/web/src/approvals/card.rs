@@ -48,7 +48,7 @@ fn unverified(cx: &Context, keys: &[UnverifiedKey]) -> Markup {
         (_, Verification::DeclarePermission(_)) => {
             "如是普通账户，请向其所有者索取地址，并写入群组的 spec.agreed.permissions："
         }
-        (_, Verification::Console) => "请向其所有者索取地址，并在控制台的相应投票命令中输入：",
+        (_, Verification::Console(_)) => "请向其所有者索取地址，并在控制台的相应投票命令中输入：",
     };
     let body = html! {
         p { (t!(cx, "No manifest here names the following, so it could belong to anybody:", "本命名空间的清单均未提及以下密钥，它可能属于任何人：")) }

@@ -3,8 +3,8 @@
 
 use alloy_primitives::Bytes;
 use alloy_sol_types::{SolCall, SolEvent};
-use althing_governance::fisco_abi::{self, Accounts, Committee, Configuration, Consensus};
-use althing_governance::{ChangeId, ChangeRequest, Role, abi, logs};
+use althing_governance::fisco_abi::{self, Accounts, Committee, Configuration, Consensus, LifeCycle};
+use althing_governance::{AccessRule, ChangeId, ChangeRequest, Role, abi, logs};
 use althing_types::genesis::Cryptography;
 use althing_types::permissions::Grantees;
 use althing_types::{Address, B256, NodeId};
@@ -115,11 +115,12 @@ fn event(topics: &[B256], data: &[u8]) -> Option<GovernanceEvent> {
 /// Returns `None` unless the transaction calls a system contract directly, because the input of any other contract
 /// proves nothing about the vote.
 pub(super) fn request_of(transaction: &Value) -> Option<ChangeRequest> {
-    use ChangeRequest::{Config, Frozen, Operator, Permission, Threshold, Weight};
+    use ChangeRequest::{Access, Config, Frozen, Operator, Permission, Threshold, Weight};
     let to = Address::deserialize(&transaction["to"]).ok()?;
     let input = bytes(&transaction["input"])?;
     let (selector, arguments) = input.split_at_checked(4)?;
     let role = |node: &str, role| Some(ChangeRequest::Role(node.parse().ok()?, role));
+    let writer = |table: &str, account: &str| AccessRule::writer(table, account.parse().ok()?);
     macro_rules! calls {
         ($($address:path: $call:ty, $it:ident => $request:expr;)*) => {$(
             if to == $address && hashes(<$call>::SIGNATURE).iter().any(|hash| hash.starts_with(selector)) {
@@ -139,6 +140,13 @@ pub(super) fn request_of(transaction: &Value) -> Option<ChangeRequest> {
             let permission = it.permission.parse().ok()?;
             Permission(permission, Grantees::parse(permission, &it.entries).ok()?)
         };
+        abi::ADDRESS: abi::voteAccessCall, it => Access(it.rule.parse().ok()?, it.isSet);
+        fisco_abi::PERMISSION: fisco_abi::Permission::insertCall, it => Access(writer(&it.table, &it.account)?, true);
+        fisco_abi::PERMISSION: fisco_abi::Permission::removeCall, it => Access(writer(&it.table, &it.account)?, false);
+        fisco_abi::LIFE_CYCLE: LifeCycle::freezeCall, it => Access(AccessRule::frozen(it.target), true);
+        fisco_abi::LIFE_CYCLE: LifeCycle::unfreezeCall, it => Access(AccessRule::frozen(it.target), false);
+        fisco_abi::LIFE_CYCLE: LifeCycle::grantManagerCall, it => Access(AccessRule::manager(it.target, it.account), true);
+        fisco_abi::LIFE_CYCLE: LifeCycle::revokeManagerCall, it => Access(AccessRule::manager(it.target, it.account), false);
         fisco_abi::SYSTEM_CONFIG: Configuration::setValueByKeyCall, it => Config(it.key, it.value);
         fisco_abi::CONSENSUS: Consensus::addSealerCall, it => role(&it.node, Role::Sealer)?;
         fisco_abi::CONSENSUS: Consensus::addObserverCall, it => role(&it.node, Role::Observer)?;

@@ -1,4 +1,4 @@
-//! Reads the system contracts' lists for permission checks, without side effects.
+//! Reads the system contracts' lists for permission checks, without changing the state.
 
 use alloy_sol_types::SolCall;
 use althing_governance::abi::{aliveCall, recoverCall};
@@ -10,12 +10,13 @@ use super::access_table::{self, Table};
 use super::account_index;
 use super::addresses::GOVERNANCE;
 use super::budget::ContractError;
-use super::contracts::lifecycle;
+use super::managers;
 use super::permits;
 use super::selectors::canonical_selector;
 use super::storage::{Storage, UnmeteredReader};
 use crate::denial::DenialReason;
 use crate::host::Host;
+use crate::prices;
 
 /// Returns whether a transaction submits a node's signed proof that it is running (`alive`), or the signed document
 /// that restarts a group after a lost quorum (`recover`). These are authorised by the signatures in their input rather
@@ -73,12 +74,12 @@ pub(crate) fn is_account_frozen(host: &mut Host<'_>, account: Address) -> Result
 
 /// Returns whether `contract` is frozen, so that calls to it are denied.
 pub(crate) fn is_contract_frozen(host: &mut Host<'_>, contract: Address) -> Result<bool, StateError> {
-    if !lifecycle::any_frozen(&mut UnmeteredReader(host))? {
+    if !managers::any_frozen(&mut UnmeteredReader(host))? {
         return Ok(false);
     }
     let known = host.chain.slots.records.entry(contract);
-    let slot = *known.or_insert_with(|| lifecycle::record_slot(contract));
-    lifecycle::is_frozen_at(&mut UnmeteredReader(host), slot)
+    let slot = *known.or_insert_with(|| managers::record_slot(contract));
+    managers::is_frozen_at(&mut UnmeteredReader(host), slot)
 }
 
 /// Returns the reason why `account` may not deploy contracts at `height`, or `None` if it may.
@@ -102,19 +103,22 @@ pub(crate) fn is_factory(host: &mut Host<'_>, contract: Address) -> Result<bool,
     permits::is_factory(&mut UnmeteredReader(host), contract)
 }
 
-/// Returns whether any contract restricts who may write to its storage.
+/// Returns whether any contract has a list of permitted writers.
 pub(crate) fn any_write_rules(host: &mut Host<'_>) -> Result<bool, StateError> {
     access_table::any_contract(&mut UnmeteredReader(host))
 }
 
-/// Returns whether transactions signed by `account` may write to the storage of `contract` at `height`.
+/// Returns whether transactions signed by `account` may change state through `contract` at `height`, and counts the
+/// work (metered execution time) of the check.
 pub(crate) fn may_write(
     host: &mut Host<'_>,
     contract: Address,
     account: Address,
     height: u64,
 ) -> Result<bool, StateError> {
+    host.chain.meter.count(prices::WRITER_CHECK_WORK);
     let (head, slot) = *host.chain.slots.rows.entry((contract, account)).or_insert_with(|| {
+        host.chain.meter.count(prices::COLD_WRITER_CHECK_WORK);
         let table = Table::contract(contract);
         (table.head, table.index_slot(account))
     });
@@ -129,7 +133,7 @@ pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<
         budget: None,
         is_static: false,
     };
-    match lifecycle::record_creation(&mut storage, contract) {
+    match managers::record_creation(&mut storage, contract) {
         Ok(()) => Ok(()),
         Err(ContractError::State(error)) => Err(error),
         Err(ContractError::Halt(result)) => Err(StateError(format!("a creation cannot be recorded: {result:?}"))),

@@ -117,7 +117,10 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
         let (result, output) = match outcome {
             Ok(output) => (InstructionResult::Return, output.into()),
             Err(ContractError::Halt(result)) => {
-                gas.spend_all();
+                // A halt that a list of writers causes is turned into a revert, which keeps its gas.
+                if context.chain.write_denial(result).is_none() {
+                    gas.spend_all();
+                }
                 (result, Bytes::new())
             }
             Err(ContractError::Exception(message)) => {

@@ -1,8 +1,8 @@
 //! Loads and stores the governance state during a call to a system contract. Only contracts that need it load it, and
 //! the caller pays for each slot.
 
-use althing_governance::{Ballot, ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal};
-use althing_types::{Address, StateError, U256};
+use althing_governance::{ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal};
+use althing_types::{Address, U256};
 use revm::context::{ContextTr, JournalTr};
 use revm::interpreter::InstructionResult;
 
@@ -25,15 +25,11 @@ pub(super) fn gas(input: &[u8]) -> u64 {
     CALL_GAS + prices::long_arguments_gas(input.len())
 }
 
-pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, ContractError> {
-    Ok(read(call.context, call.budget)?.0)
-}
-
 /// Loads the governance state and runs `change` on it. If that returns [`Reply::GovernanceChanged`], stores the new
 /// state and emits its events.
 pub(super) fn update(
     call: &mut Call<'_, '_>,
-    change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, StateError>,
+    change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, ContractError>,
 ) -> Result<Reply, ContractError> {
     let (mut governance, before) = read(call.context, call.budget)?;
     let accounts = AccountSnapshot::of(&governance);
@@ -112,12 +108,6 @@ pub(super) fn vote(
     env: &Call<'_, '_>,
     request: ChangeRequest,
 ) -> Result<GovernanceOutcome, GovernanceRefusal> {
-    let ballot = Ballot {
-        number: governance.next_number(&request.subject()),
-        request,
-        force: false,
-    };
-    let now = env.now();
     let account = env.voter(governance)?;
-    governance.vote(now, account, &ballot, now.height)
+    governance.vote_for_next(env.now(), account, request)
 }

@@ -13,6 +13,7 @@
 //! A refused call changes nothing and returns a FISCO result code. A call of an unknown function halts exceptionally,
 //! except in the table contracts, which behave as in FISCO.
 
+mod access_rules;
 mod access_table;
 mod account_index;
 mod addresses;
@@ -26,6 +27,7 @@ mod dispatch;
 mod events;
 mod governance_layout;
 mod governance_state;
+mod managers;
 mod permits;
 mod reasons;
 mod recovery;
@@ -33,6 +35,7 @@ mod recovery_transaction;
 mod rows;
 mod selectors;
 mod storage;
+mod table_writers;
 #[cfg(test)]
 mod tests;
 mod user_table;

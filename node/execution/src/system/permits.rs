@@ -87,7 +87,7 @@ pub(super) fn may_send<W: StorageReader>(
 
 /// Returns whether `account` may deploy contracts, given the `mask` of the account bits that grant the permission
 /// `deploy`. A zero mask means that no vote restricts it, and FISCO's list of deployers decides instead. Otherwise that
-/// list is ignored, because a single governance committee member could edit it to bypass the vote.
+/// list is ignored.
 pub(super) fn may_deploy<W: StorageReader>(
     storage: &mut W,
     mask: U256,

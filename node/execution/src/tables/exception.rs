@@ -24,13 +24,9 @@ pub(crate) enum Exception {
     #[error("-50100: there is no table \"{0}\"; createTable makes one")]
     NoTable(Name),
     #[error(
-        "-50000: the signer may not write to the table \"{0}\"; a seat of the committee can permit it (insert of 0x1005)"
+        "-50000: the signer may not write to the table \"{0}\"; a vote of the committee can permit it (insert of 0x1005)"
     )]
     TableNotWritable(Name),
-    #[error(
-        "-50000: the signer may not write to the calling contract; one of its managers can permit it (grantWrite of 0x1005)"
-    )]
-    CallerNotWritable,
     #[error("the table has no field \"{0}\"; desc of 0x1002 lists its fields")]
     UnknownField(Name),
     #[error("the field \"{0}\" is missing or holds no decimal integer of 256 bits")]

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use althing_governance::fisco_abi::{TABLE_NAME_BYTES, has_only_name_characters};
 use althing_types::Bytes;
 
 use super::exception::Exception;
 use super::row::{Fields, field, fields_of};
 
-const TABLE_NAME_BYTES: usize = 48;
 const FIELD_NAME_BYTES: usize = 64;
 const FIELD_LIST_BYTES: usize = 1_024;
 const KEY_BYTES: usize = 255;
@@ -79,7 +79,7 @@ pub(crate) fn stored_name(name: &[u8]) -> Result<String, Exception> {
     if name.len() > TABLE_NAME_BYTES {
         return Err(Exception::LongTableName);
     }
-    if !has_only_allowed_characters(name) {
+    if !has_only_name_characters(name) {
         return Err(Exception::InvalidTableName(name.into()));
     }
     Ok(b"u_".iter().chain(name).copied().map(char::from).collect())
@@ -90,15 +90,10 @@ fn field_name(text: &[u8]) -> Result<&[u8], Exception> {
     if name.len() > FIELD_NAME_BYTES {
         return Err(Exception::LongFieldName);
     }
-    if matches!(name.first(), None | Some(b'_')) || !has_only_allowed_characters(name) {
+    if matches!(name.first(), None | Some(b'_')) || !has_only_name_characters(name) {
         return Err(Exception::InvalidFieldName(name.into()));
     }
     Ok(name)
-}
-
-fn has_only_allowed_characters(name: &[u8]) -> bool {
-    name.iter()
-        .all(|byte| byte.is_ascii_alphanumeric() || b"$_@".contains(byte))
 }
 
 pub(crate) const fn check_key(key: &[u8]) -> Result<(), Exception> {

@@ -274,7 +274,7 @@ fn delegated_account_sends_in_both_formats() {
 #[test]
 fn signer_needs_the_right_to_deploy_but_not_to_clear() {
     let (mut chain, store) = delegated(STORE);
-    chain.code(1, PERMISSION, insert("_sys_tables_", &format!("{:#x}", owner())));
+    chain.agree(PERMISSION, &insert("_sys_tables_", &format!("{:#x}", owner())));
     // The owner's right is not the signer's. The clearing before it is not applied either.
     let executed = chain.carry(sender(8), sender(9), &[], &[to(Address::ZERO, 1), to(place(2), 2)]);
     let reason = decode_revert_reason(&executed.receipts[0].output).unwrap();

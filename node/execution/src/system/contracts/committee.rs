@@ -12,6 +12,7 @@ use althing_types::{Address, StateError};
 
 use super::accounts;
 use crate::system::addresses::CHAIN_GOVERNANCE;
+use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::{encode_code, reply};
 use crate::system::governance_state::{self, vote};
@@ -33,7 +34,7 @@ const OUT_OF_RANGE: i32 = -52_003;
 /// and has no effect.
 const THRESHOLD_WITHOUT_SEATS: u32 = 50;
 
-fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     Ok(match selector(input) {
         Some(Accounts::listOperatorsCall::SELECTOR) => Reply::Output(accounts::operators(governance).abi_encode()),
         Some(Accounts::getAccountStatusCall::SELECTOR) => {

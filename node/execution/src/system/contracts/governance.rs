@@ -6,10 +6,10 @@
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::abi::{
-    advanceCall, aliveCall, askLeaseCall, recoverCall, returnLeaseCall, stateCall, voteAccountCall, voteOperatorCall,
-    votePermissionCall, voteRoleCall, voteSettingCall, voteThresholdCall, voteWeightCall, withdrawAccountCall,
-    withdrawOperatorCall, withdrawPermissionCall, withdrawRoleCall, withdrawSettingCall, withdrawThresholdCall,
-    withdrawWeightCall,
+    advanceCall, aliveCall, askLeaseCall, recoverCall, returnLeaseCall, stateCall, voteAccessCall, voteAccountCall,
+    voteOperatorCall, votePermissionCall, voteRoleCall, voteSettingCall, voteThresholdCall, voteWeightCall,
+    withdrawAccessCall, withdrawAccountCall, withdrawOperatorCall, withdrawPermissionCall, withdrawRoleCall,
+    withdrawSettingCall, withdrawThresholdCall, withdrawWeightCall,
 };
 use althing_governance::{
     Ballot, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, PROOF_BLOCKS, Proof,
@@ -18,7 +18,9 @@ use althing_governance::{
 use althing_types::permissions::Grantees;
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
+use crate::system::access_rules::AccessChange;
 use crate::system::addresses::GOVERNANCE;
+use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::{BAD_NODE_ID, NO_ACCOUNT, NO_PERMISSION, code};
 use crate::system::governance_state;
@@ -46,6 +48,8 @@ const ALIVE: &[u8] = b"althing/alive/v1";
 const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
 /// The result code and reason for an unknown permission or an invalid list of those who should have it.
 const INVALID_PERMISSION: (i32, &str) = (NO_PERMISSION, "InvalidPermission");
+/// The result code and reason for a malformed access rule.
+const INVALID_RULE: (i32, &str) = (NO_PERMISSION, "InvalidRule");
 
 /// Returns the digest that a node signs in an on-chain proof of liveness, to state that it has this block and supports
 /// protocol versions up to `version`.
@@ -82,7 +86,7 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256, version
 /// any governance rule was applied.
 type CallResult = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'static str)>;
 
-fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     if selector(input) == Some(stateCall::SELECTOR) {
         return Ok(Reply::Output(governance.encode().abi_encode()));
     }
@@ -94,6 +98,10 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
         Some(recoverCall::SELECTOR) => Some(Ok(recover(governance, env, input)?)),
         Some(voteAccountCall::SELECTOR) => match voteAccountCall::abi_decode(input) {
             Ok(call) => Some(vote_account(governance, env, &call)?),
+            Err(_) => None,
+        },
+        Some(voteAccessCall::SELECTOR) => match voteAccessCall::abi_decode(input) {
+            Ok(call) => Some(vote_access(governance, env, &call)?),
             Err(_) => None,
         },
         _ => run_seat_function(governance, env, input).ok(),
@@ -243,6 +251,11 @@ fn withdraw(
             let permission = call.permission.parse().map_err(|_| INVALID_PERMISSION);
             permission.map(|permission| withdraw(&Subject::Permission(permission), call.votedIn))
         }
+        Some(withdrawAccessCall::SELECTOR) => {
+            let call = withdrawAccessCall::abi_decode(input)?;
+            let rule = call.rule.parse().map_err(|_| INVALID_RULE);
+            rule.map(|rule| withdraw(&Subject::Access(rule), call.votedIn))
+        }
         _ => return Err(alloy_sol_types::Error::custom("no such function")),
     })
 }
@@ -276,6 +289,30 @@ fn vote_account(
     Ok(Ok(voter.and_then(|account| {
         governance.vote(env.now(), account, &ballot, call.seen)
     })))
+}
+
+/// Casts a vote on an access rule. Unlike in FISCO's interface, the call is a vote even if the voter manages the contract.
+fn vote_access(
+    governance: &mut Governance,
+    env: &mut Call<'_, '_>,
+    call: &voteAccessCall,
+) -> Result<CallResult, ContractError> {
+    let Ok(rule) = call.rule.parse() else {
+        return Ok(Err(INVALID_RULE));
+    };
+    let change = AccessChange {
+        rule,
+        is_set: call.isSet,
+    };
+    let result = change.vote_with(governance, env, |governance, env, request| {
+        let ballot = Ballot {
+            request,
+            number: call.number,
+            force: false,
+        };
+        governance.vote(env.now(), env.voter(governance)?, &ballot, call.seen)
+    })?;
+    Ok(result.map_err(|code| (code, "NotApplicable")))
 }
 
 /// Handles a node's signed statement that it is running. Verifies that it names a recent block of this chain and has a

@@ -11,7 +11,6 @@ use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::fisco_abi as abi;
 use althing_types::{Address, B256, Bytes, U256};
 
-use crate::system::access_table::Table;
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
 use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
@@ -57,18 +56,6 @@ pub(super) fn new_handle(call: &mut Call<'_, '_>, handle: Handle, bytes: usize) 
     Ok(call.context.chain.handles.add(handle))
 }
 
-/// Fails if the signer may not write to the calling contract. Such a signer may not write to tables through that
-/// contract either.
-pub(super) fn check_caller(call: &mut Call<'_, '_>) -> Result<(), ContractError> {
-    let caller = call.caller;
-    let signer = call.signer();
-    let height = call.now().height;
-    if call.context.chain.has_write_rules && !Table::contract(caller).admits(&mut call.storage(), signer, height)? {
-        return Err(Exception::CallerNotWritable.into());
-    }
-    Ok(())
-}
-
 fn entry_at(call: &Call<'_, '_>, address: B256) -> Result<Arc<Fields>, Exception> {
     match call.context.chain.handles.get(&Address::from_word(address)) {
         Some(Handle::Entry(entry)) => Ok(Arc::clone(entry)),
@@ -95,20 +82,17 @@ fn table(table: &Schema, call: &mut Call<'_, '_>, input: &[u8]) -> Output {
             new_handle(call, Handle::Entries(rows.into()), 0)?.abi_encode()
         }
         Some(insertCall::SELECTOR) => {
-            check_caller(call)?;
             let (Text(key), Word(entry)) = arguments::<insertCall>(input)?;
             let entry = entry_at(call, entry)?;
             encode_code(user_table::insert(&mut call.storage(), table, key, &entry)?)
         }
         Some(updateCall::SELECTOR) => {
-            check_caller(call)?;
             let (Text(key), Word(entry), Word(condition)) = arguments::<updateCall>(input)?;
             let entry = entry_at(call, entry)?;
             let condition = condition_at(call, condition)?;
             encode_code(user_table::update(&mut call.storage(), table, key, &entry, &condition)?)
         }
         Some(removeCall::SELECTOR) => {
-            check_caller(call)?;
             let (Text(key), Word(condition)) = arguments::<removeCall>(input)?;
             let condition = condition_at(call, condition)?;
             encode_code(user_table::remove(&mut call.storage(), table, key, &condition)?)
@@ -129,7 +113,6 @@ fn kv_table(table: &Schema, call: &mut Call<'_, '_>, input: &[u8]) -> Output {
             }
         }
         Some(setCall::SELECTOR) => {
-            check_caller(call)?;
             let (Text(key), Word(entry)) = arguments::<setCall>(input)?;
             check_key(key)?;
             let entry = entry_at(call, entry)?;

@@ -13,7 +13,7 @@ mod dag_transfer;
 pub(super) mod example;
 pub(super) mod governance;
 pub(super) mod handles;
-pub(super) mod lifecycle;
+mod lifecycle;
 mod lists;
 pub(super) mod parallel_config;
 mod permission;

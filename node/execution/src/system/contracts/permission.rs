@@ -1,76 +1,56 @@
 //! System contract 0x1005: FISCO's lists of the accounts that may deploy contracts, or write to the name service, a
 //! table or a contract (FISCO BCOS 2.x, `PermissionPrecompiled`). An empty list admits everyone.
+//!
+//! A contract's managers change its list. A call that changes any other list is a committee member's vote, which returns 0
+//! if it was recorded, and 1 if the change passed.
 
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::abi::Lists::ListsCalls;
 use althing_governance::fisco_abi::Permission::*;
-use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
-use althing_governance::{Governance, GovernanceLimits};
+use althing_governance::{AccessRule, Governance};
 use althing_types::Address;
 
-use super::{lifecycle, lists};
+use super::lists;
+use crate::system::access_rules::AccessChange;
 use crate::system::access_table::{Row, Table};
 use crate::system::addresses::PERMISSION;
 use crate::system::budget::ContractError;
-use crate::system::call::{Contract, Reply, selector};
+use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::{DONE, NO_ADDRESS, NO_PERMISSION, NO_TABLE, encode_code};
 use crate::system::governance_state;
+use crate::system::managers;
 use crate::system::storage::{AddressKind, Storage};
-use crate::tables::stored_name;
+use crate::system::table_writers::{ROW_EXISTS, ROW_MISSING, VOTED, full_name};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PERMISSION,
     interfaces: &[PermissionCalls::SIGNATURES, ListsCalls::SIGNATURES],
     gas: governance_state::gas,
-    run: |call, input| {
-        let governance = governance_state::load(call)?;
-        if let Some(reply) = lists::run(&governance, call, input) {
-            return reply;
-        }
-        let may_decide = call
-            .voter(&governance)
-            .is_ok_and(|account| governance.may_decide(&account));
-        run(&governance, may_decide, &mut call.storage(), input)
-    },
+    run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
-/// FISCO's system tables for which write access cannot be granted, because only governance committee votes change their
-/// contents.
-const VOTED: [&str; 3] = ["_sys_table_access_", "_sys_consensus_", "_sys_config_"];
-
-const ROW_EXISTS: i32 = -51_000;
-const ROW_MISSING: i32 = -51_001;
 const NAME_TOO_LONG: i32 = -51_002;
 const NO_CONTRACT: i32 = -51_003;
-const ONLY_BY_VOTE: i32 = -51_004;
-const SEAT_IS_NO_OPERATOR: i32 = -52_005;
-
-/// The system tables whose lists of writers include every operator account (a deployer appointed by vote), and to which
-/// governance committee members cannot be added.
-const OF_OPERATORS: [&str; 2] = [DEPLOY_TABLE, CNS_TABLE];
 
 /// The maximum length of a table name that FISCO's permission functions accept, in bytes. It exceeds the limit for
 /// creating a table.
 const NAME_BYTES: usize = 62;
-/// The length up to which a single governance committee member can extend a table's list of permitted writers.
-const ROWS_BY_SEATS: u64 = 768;
 /// The maximum number of permitted writers of one contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
 
-fn run(
-    governance: &Governance,
-    may_decide: bool,
-    storage: &mut Storage<'_, '_>,
-    input: &[u8],
-) -> Result<Reply, ContractError> {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+    if let Some(reply) = lists::run(governance, env, input) {
+        return reply;
+    }
+    let storage = &mut env.storage();
     let code = |code| Ok(Reply::Output(encode_code(code)));
     match selector(input) {
         Some(insertCall::SELECTOR) => match insertCall::abi_decode(input) {
-            Ok(call) => code(insert(governance, may_decide, storage, &call.table, &call.account)?),
+            Ok(call) => vote_on_writer(governance, env, &call.table, &call.account, true),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(removeCall::SELECTOR) => match removeCall::abi_decode(input) {
-            Ok(call) => code(remove(governance, may_decide, storage, &call.table, &call.account)?),
+            Ok(call) => vote_on_writer(governance, env, &call.table, &call.account, false),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(queryByNameCall::SELECTOR) => match queryByNameCall::abi_decode(input) {
@@ -96,82 +76,22 @@ fn run(
     }
 }
 
-/// Parses the arguments of `insert` or `remove` into a table's list of writers and an account. Returns a FISCO error
-/// code if either is invalid, or if only votes control the table.
-fn parse_row(table: &str, account: &str) -> Result<(Table, Address), i32> {
-    if VOTED.contains(&table) {
-        return Err(ONLY_BY_VOTE);
-    }
-    let name = full_name(table).ok_or(if table.len() > NAME_BYTES {
-        NAME_TOO_LONG
-    } else {
-        NO_TABLE
-    })?;
-    let account = account.parse().map_err(|_| NO_ADDRESS)?;
-    Ok((Table::named(&name), account))
-}
-
-/// Returns the name under which a table is stored, or `None` if the name is invalid. The table need not exist yet, so
-/// that it can be restricted from its creation on.
-fn full_name(table: &str) -> Option<String> {
-    if OF_OPERATORS.contains(&table) {
-        Some(table.to_owned())
-    } else {
-        stored_name(table.as_bytes()).ok()
-    }
-}
-
-fn insert(
-    governance: &Governance,
-    may_decide: bool,
-    storage: &mut Storage<'_, '_>,
+/// Votes to add `account` to (`is_set`) or remove it from the writers of `table`.
+fn vote_on_writer(
+    governance: &mut Governance,
+    env: &mut Call<'_, '_>,
     table: &str,
     account: &str,
-) -> Result<i32, ContractError> {
-    let is_of_operators = OF_OPERATORS.contains(&table);
-    let (table, account) = match parse_row(table, account) {
-        Ok(row) => row,
-        Err(code) => return Ok(code),
+    is_set: bool,
+) -> Result<Reply, ContractError> {
+    let code = match account.parse().map(|account| AccessRule::writer(table, account)) {
+        Ok(Some(rule)) => return AccessChange { rule, is_set }.vote(governance, env),
+        Ok(None) if !is_set => ROW_MISSING,
+        Ok(None) if table.len() > NAME_BYTES => NAME_TOO_LONG,
+        Ok(None) => NO_TABLE,
+        Err(_) => NO_ADDRESS,
     };
-    if is_of_operators && governance.seats().contains_key(&account) {
-        return Ok(SEAT_IS_NO_OPERATOR);
-    }
-    if table.has(storage, account)? {
-        return Ok(ROW_EXISTS);
-    }
-    let is_full = table.len(storage)? >= ROWS_BY_SEATS;
-    if !may_decide || is_full {
-        return Ok(NO_PERMISSION);
-    }
-    table.insert(storage, account)?;
-    Ok(DONE)
-}
-
-fn remove(
-    governance: &Governance,
-    may_decide: bool,
-    storage: &mut Storage<'_, '_>,
-    table: &str,
-    account: &str,
-) -> Result<i32, ContractError> {
-    let is_of_operators = OF_OPERATORS.contains(&table);
-    let (table, account) = match parse_row(table, account) {
-        Ok(row) => row,
-        Err(NO_TABLE | NAME_TOO_LONG) => return Ok(ROW_MISSING),
-        Err(code) => return Ok(code),
-    };
-    if !table.has(storage, account)? {
-        return Ok(ROW_MISSING);
-    }
-    if !may_decide {
-        return Ok(NO_PERMISSION);
-    }
-    // A single seat cannot undo the result of a vote.
-    if is_of_operators && governance.operators().contains_key(&account) {
-        return Ok(ONLY_BY_VOTE);
-    }
-    table.remove(storage, account)?;
-    Ok(DONE)
+    Ok(Reply::Output(encode_code(code)))
 }
 
 fn by_name(governance: &Governance, storage: &mut Storage<'_, '_>, name: &str) -> Result<String, ContractError> {
@@ -200,8 +120,7 @@ fn grant_write(storage: &mut Storage<'_, '_>, contract: Address, account: Addres
         return Ok(NO_CONTRACT);
     }
     let is_full = table.len(storage)? >= ROWS_OF_A_CONTRACT;
-    let signer = storage.signer();
-    if !lifecycle::is_manager(storage, contract, signer)? || is_full {
+    if !managers::signer_may_manage(storage, contract)? || is_full {
         return Ok(NO_PERMISSION);
     }
     table.insert(storage, account)?;
@@ -213,8 +132,7 @@ fn revoke_write(storage: &mut Storage<'_, '_>, contract: Address, account: Addre
     if !table.has(storage, account)? {
         return Ok(ROW_MISSING);
     }
-    let signer = storage.signer();
-    if !lifecycle::is_manager(storage, contract, signer)? {
+    if !managers::signer_may_manage(storage, contract)? {
         return Ok(NO_PERMISSION);
     }
     table.remove(storage, account)?;
@@ -228,7 +146,3 @@ fn json(table: &str, rows: &[Row]) -> String {
     });
     format!("[{}]", rows.collect::<Vec<_>>().join(","))
 }
-
-/// Asserts that all operator accounts (deployers appointed by vote), plus the entries that governance committee members
-/// can add, fit into a list of 1,024 writers.
-const _: () = assert!(GovernanceLimits::OPERATORS as u64 + ROWS_BY_SEATS <= 1_024);

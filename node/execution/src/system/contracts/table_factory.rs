@@ -10,7 +10,7 @@ use althing_governance::fisco_abi::TableFactory::*;
 use althing_governance::fisco_abi::{DEPLOY_TABLE, KV_TABLE_FACTORY, TABLE_FACTORY};
 use althing_types::Address;
 
-use super::handles::{check_caller, new_handle};
+use super::handles::new_handle;
 use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
 use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
@@ -47,7 +47,6 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
             }
         }
         Some(createTableCall::SELECTOR) => {
-            check_caller(call)?;
             let (Text(name), Text(key_field), Text(value_fields)) = arguments::<createTableCall>(input)?;
             match user_table::create(&mut call.storage(), name, key_field, value_fields)? {
                 NO_PERMISSION if is_kv => {

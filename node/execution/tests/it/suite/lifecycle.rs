@@ -2,9 +2,11 @@
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
-use althing_execution::{LIFE_CYCLE, status};
+use althing_execution::{LIFE_CYCLE, PERMISSION, status};
+use althing_governance::{AccessRule, Subject, abi};
 use althing_types::Address;
 
+use super::permission::grant_write;
 use super::support::*;
 use super::system::Chain;
 
@@ -25,11 +27,11 @@ pub(crate) fn unfreeze(target: Address) -> Vec<u8> {
     unfreezeCall { target }.abi_encode()
 }
 
-fn grant(target: Address, account: Address) -> Vec<u8> {
+pub(crate) fn grant(target: Address, account: Address) -> Vec<u8> {
     grantManagerCall { target, account }.abi_encode()
 }
 
-fn revoke(target: Address, account: Address) -> Vec<u8> {
+pub(crate) fn revoke(target: Address, account: Address) -> Vec<u8> {
     revokeManagerCall { target, account }.abi_encode()
 }
 
@@ -77,7 +79,7 @@ fn a_creation_that_is_reverted_leaves_no_manager() {
 }
 
 #[test]
-fn managers_and_seats_freeze_and_others_do_not() {
+fn managers_and_votes_freeze_and_others_do_not() {
     let mut chain = Chain::new();
     let contract = chain.deploy(sender(7), STORE);
     assert_eq!(chain.status(contract), "available");
@@ -87,14 +89,17 @@ fn managers_and_seats_freeze_and_others_do_not() {
         (7, freeze(contract), 1),
         (9, freeze(contract), -51_905),
         (7, freeze(contract), -51_900),
-        (1, unfreeze(contract), 1),
-        (2, freeze(contract), 1),
+        (1, unfreeze(contract), 0),
+        (2, unfreeze(contract), 0),
+        (3, unfreeze(contract), 1),
+        (2, freeze(contract), 0),
+        (7, freeze(contract), 1),
     ] {
         assert_eq!(chain.code(by, LIFE_CYCLE, input), code);
     }
     assert_eq!(
         chain.status(contract),
-        "frozen: its calls are refused until a manager or a seat unfreezes it"
+        "frozen: its calls are refused until a manager or a vote unfreezes it"
     );
     assert_eq!(chain.code(7, LIFE_CYCLE, unfreeze(contract)), 1);
 }
@@ -158,15 +163,79 @@ fn managers_make_managers_and_the_last_one_stays() {
 }
 
 #[test]
-fn genesis_contract_has_no_manager_until_a_seat_grants_one() {
+fn genesis_contract_has_no_manager_until_a_vote_grants_one() {
     let mut chain = Chain::new();
     let contract = place(1);
     assert_eq!(chain.managers(contract), (0, vec![]));
     assert_eq!(chain.code(7, LIFE_CYCLE, freeze(contract)), -51_905);
     assert_eq!(chain.code(1, LIFE_CYCLE, revoke(contract, sender(7))), -51_906);
-    assert_eq!(chain.code(1, LIFE_CYCLE, freeze(contract)), 1);
-    assert_eq!(chain.code(1, LIFE_CYCLE, grant(contract, sender(7))), 1);
-    assert_eq!(chain.code(7, LIFE_CYCLE, unfreeze(contract)), 1);
+    chain.agree(LIFE_CYCLE, &grant(contract, sender(7)));
+    assert_eq!(chain.code(7, LIFE_CYCLE, freeze(contract)), 1);
+}
+
+#[test]
+fn committee_takes_a_contract_from_a_manager_that_resists() {
+    let mut chain = Chain::new();
+    // The manager has a seat, and tries to forestall the vote with a freeze that it could lift again.
+    let contract = chain.deploy(sender(4), STORE);
+    assert_eq!(chain.code(4, LIFE_CYCLE, freeze(contract)), 1);
+    chain.agree(LIFE_CYCLE, &freeze(contract));
+    assert_eq!(chain.code(1, LIFE_CYCLE, freeze(contract)), -51_900);
+    chain.agree(LIFE_CYCLE, &grant(contract, sender(7)));
+    for input in [
+        unfreeze(contract),
+        grant(contract, sender(8)),
+        revoke(contract, sender(7)),
+    ] {
+        assert_eq!(chain.code(7, LIFE_CYCLE, input.clone()), -51_905);
+        assert_eq!(chain.code(4, LIFE_CYCLE, input), 0);
+    }
+    assert_eq!(chain.code(4, PERMISSION, grant_write(contract, sender(4))), -50_000);
+    assert_eq!(
+        chain.status(contract),
+        "frozen: its calls are refused until a vote unfreezes it"
+    );
+    assert_eq!(chain.call(sender(4), contract, vec![]).0, status::CONTRACT_FROZEN);
+    chain.agree(LIFE_CYCLE, &revoke(contract, sender(4)));
+    assert_eq!(
+        [1, 2].map(|seat| chain.code(seat, LIFE_CYCLE, unfreeze(contract))),
+        [0, 1]
+    );
+    assert_eq!(chain.managers(contract), (0, vec![sender(7)]));
+    assert_eq!(chain.slots(LIFE_CYCLE), 1, "no contract is counted as frozen");
+}
+
+fn first_vote(chain: &Chain, rule: &AccessRule) -> Vec<u8> {
+    abi::voteAccessCall::new((rule.to_string(), true, 1, chain.height)).abi_encode()
+}
+
+#[test]
+fn both_interfaces_count_towards_one_change_that_cannot_be_replayed() {
+    let mut chain = Chain::new();
+    let contract = chain.deploy(sender(1), STORE);
+    let rule = AccessRule::manager(contract, sender(8));
+    let vote = first_vote(&chain, &rule);
+    assert_eq!(chain.code_and_reason(9, vote.clone()).1, "NoSeat");
+    assert_eq!(chain.code(4, LIFE_CYCLE, grant(contract, sender(8))), 0);
+    let withdrawal = abi::withdraw(&Subject::Access(rule), chain.height);
+    assert_eq!(chain.code_and_reason(4, withdrawal.to_vec()).0, 0);
+    assert!(chain.code_and_reason(4, vote.clone()).1.starts_with("StaleVote"));
+
+    assert_eq!(chain.code(2, LIFE_CYCLE, grant(contract, sender(8))), 0);
+    assert_eq!([1, 3].map(|seat| chain.code_and_reason(seat, vote.clone()).0), [0, 1]);
+    assert_eq!(
+        chain.code_and_reason(3, vote.clone()),
+        (-51_902, "NotApplicable".into())
+    );
+    assert_eq!(chain.code(1, LIFE_CYCLE, revoke(contract, sender(8))), 1);
+    assert_eq!(chain.code_and_reason(3, vote).1, "WrongNumber next=2");
+}
+
+#[test]
+fn no_vote_freezes_a_system_contract() {
+    let mut chain = Chain::new();
+    let vote = first_vote(&chain, &AccessRule::frozen(PERMISSION));
+    assert_eq!(chain.code_and_reason(1, vote).0, -51_903);
 }
 
 #[test]

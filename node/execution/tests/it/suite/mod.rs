@@ -2,6 +2,7 @@
 
 mod accounts;
 mod agreement;
+mod authority;
 mod block;
 mod calls;
 mod cancel;
@@ -28,3 +29,4 @@ mod tables;
 pub(crate) mod token;
 mod traces;
 mod work;
+mod write_lists;

@@ -23,7 +23,7 @@ pub(crate) fn insert(table: &str, account: &str) -> Vec<u8> {
     insertCall { table, account }.abi_encode()
 }
 
-fn remove(table: &str, account: &str) -> Vec<u8> {
+pub(crate) fn remove(table: &str, account: &str) -> Vec<u8> {
     let table = table.to_owned();
     let account = account.to_owned();
     removeCall { table, account }.abi_encode()
@@ -44,10 +44,10 @@ fn hex(account: Address) -> String {
 const DEPLOY: &str = "_sys_tables_";
 
 #[test]
-fn a_seat_alone_says_who_deploys_and_who_writes_names() {
+fn a_vote_says_who_deploys_and_who_writes_names() {
     let mut chain = Chain::new();
     for table in [DEPLOY, "_sys_cns_"] {
-        assert_eq!(chain.code(1, PERMISSION, insert(table, &hex(sender(7)))), 1);
+        chain.agree(PERMISSION, &insert(table, &hex(sender(7))));
         let row = format!(
             r#"[{{"address":"{:#x}","enable_num":"{}","table_name":"{table}"}}]"#,
             sender(7),
@@ -57,7 +57,7 @@ fn a_seat_alone_says_who_deploys_and_who_writes_names() {
             table: table.to_owned(),
         };
         assert_eq!(chain.text(PERMISSION, query.abi_encode()), row);
-        assert_eq!(chain.code(2, PERMISSION, remove(table, &hex(sender(7)))), 1);
+        chain.agree(PERMISSION, &remove(table, &hex(sender(7))));
     }
 }
 
@@ -65,14 +65,7 @@ fn a_seat_alone_says_who_deploys_and_who_writes_names() {
 fn permission_change_returns_fisco_code_when_row_is_invalid() {
     let mut chain = Chain::new();
     let account = hex(sender(7));
-    assert_eq!(
-        chain.code(
-            1,
-            PERMISSION,
-            insert(DEPLOY, &account.to_uppercase().replace("0X", "0x"))
-        ),
-        1
-    );
+    chain.agree(PERMISSION, &insert(DEPLOY, &account.to_uppercase().replace("0X", "0x")));
     let seat = hex(sender(2));
     for (by, input, code) in [
         (1, insert(DEPLOY, &account), -51_000),
@@ -111,7 +104,7 @@ fn permission_change_returns_fisco_code_when_row_is_invalid() {
 }
 
 #[test]
-fn one_seat_does_not_undo_what_was_voted_on() {
+fn row_of_an_operator_cannot_be_removed_separately() {
     let mut chain = Chain::new();
     let operator = grantOperatorCall { user: sender(7) }.abi_encode();
     chain.agree(CHAIN_GOVERNANCE, &operator);
@@ -123,7 +116,7 @@ fn one_seat_does_not_undo_what_was_voted_on() {
 fn rows_stay_findable_whichever_is_taken() {
     let mut chain = Chain::new();
     for number in 10..20 {
-        assert_eq!(chain.code(1, PERMISSION, insert(DEPLOY, &hex(sender(number)))), 1);
+        chain.agree(PERMISSION, &insert(DEPLOY, &hex(sender(number))));
     }
     let mut left: Vec<u8> = (10..20).collect();
     let query = queryByNameCall {
@@ -131,7 +124,7 @@ fn rows_stay_findable_whichever_is_taken() {
     }
     .abi_encode();
     for taken in [10, 19, 14, 15, 18, 11, 12, 13, 17, 16] {
-        assert_eq!(chain.code(1, PERMISSION, remove(DEPLOY, &hex(sender(taken)))), 1);
+        chain.agree(PERMISSION, &remove(DEPLOY, &hex(sender(taken))));
         left.retain(|number| *number != taken);
         let listed = chain.text(PERMISSION, query.clone());
         assert_eq!(listed.matches("address").count(), left.len());
@@ -180,7 +173,7 @@ fn permission_grant_is_refused_when_list_is_full() {
     assert_eq!(chain.code(7, PERMISSION, grant_write(contract, sender(8))), -50_000);
     for number in 0..768_u64 {
         let user = Address::from_word(U256::from(number + 1).into());
-        assert_eq!(chain.code(1, PERMISSION, insert(DEPLOY, &hex(user))), 1);
+        chain.agree(PERMISSION, &insert(DEPLOY, &hex(user)));
     }
     assert_eq!(chain.code(1, PERMISSION, insert(DEPLOY, &hex(sender(8)))), -50_000);
     let operator = grantOperatorCall { user: sender(8) }.abi_encode();

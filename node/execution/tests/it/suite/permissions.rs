@@ -234,7 +234,7 @@ fn a_closed_deploy_admits_operators_but_no_row_of_one_seat() {
         CHAIN_GOVERNANCE,
         &Accounts::grantOperatorCall { user: sender(7) }.abi_encode(),
     );
-    chain.code(1, PERMISSION, insert("_sys_tables_", &sender(8).to_string()));
+    chain.agree(PERMISSION, &insert("_sys_tables_", &sender(8).to_string()));
     for from in [5, 6, 7] {
         chain.deploy(sender(from), STORE);
     }

@@ -160,6 +160,9 @@ fn a_freeze_that_is_reverted_never_was() {
 fn deployment_is_open_until_the_block_after_the_first_grant() {
     let mut chain = Chain::new();
     let granted = insert("_sys_tables_", &format!("{:#x}", sender(7)));
+    for seat in [2, 3] {
+        assert_eq!(chain.code(seat, PERMISSION, granted.clone()), 0);
+    }
     let executed = chain.block(&[
         (sender(1), Some(PERMISSION), granted),
         (sender(8), None, init_code(STORE)),
@@ -252,7 +255,7 @@ fn a_question_gets_the_answer_that_a_transaction_would() {
     chain.freeze_account(account);
     chain.code(7, LIFE_CYCLE, freeze(contract));
     chain.code(7, PERMISSION, grant_write(ruled, sender(7)));
-    chain.code(1, PERMISSION, insert("_sys_tables_", &format!("{:#x}", sender(7))));
+    chain.agree(PERMISSION, &insert("_sys_tables_", &format!("{:#x}", sender(7))));
     chain.existing_account(5);
     for (from, to, expected, words) in [
         (account, Some(ruled), status::ACCOUNT_FROZEN, "vote of the committee"),

@@ -12,7 +12,7 @@ use althing_governance::{LeaseRequest, Subject, abi};
 use althing_types::{Address, B256};
 
 use super::genesis::genesis;
-use super::lifecycle::{freeze, unfreeze};
+use super::lifecycle::{freeze, grant, unfreeze};
 use super::permission::{grant_write, insert};
 use super::support::*;
 use super::system::{BLOCK, Chain, GENESIS, NOW, key, node, observer};
@@ -34,6 +34,11 @@ fn code(chain: &mut Chain, from: u8, relay: Option<Address>, to: Address, input:
 fn seat_acts_directly_and_never_through_a_contract() {
     let mut chain = Chain::new();
     let [relay, contract] = [RELAY, STORE].map(|code| chain.deploy(sender(7), code));
+    let frozen = chain.deploy(sender(7), STORE);
+    let listed = sender(8);
+    chain.code(7, LIFE_CYCLE, freeze(frozen));
+    chain.code(7, LIFE_CYCLE, grant(contract, listed));
+    chain.agree(PERMISSION, &insert("t", &listed.to_string()));
     (1..=4).for_each(|number| assert!(chain.prove(number).0 >= 0));
     let stranger = sender(9);
     let seen = chain.height;
@@ -48,7 +53,6 @@ fn seat_acts_directly_and_never_through_a_contract() {
         let before = chain.group();
         assert_eq!(code(&mut chain, 1, Some(relay), to, input), refusal, "{to}");
         assert_eq!(chain.group(), before);
-        // A grant or a freeze that had been made above would be refused here.
         assert!(code(&mut chain, 1, None, to, input) >= 0, "{to} {}", hex::encode(input));
         chain.height
     };
@@ -63,6 +67,12 @@ fn seat_acts_directly_and_never_through_a_contract() {
     check(
         GOVERNANCE,
         &abi::voteAccountCall::new((sender(8), true, 1, seen)).abi_encode(),
+        -50_000,
+    );
+    let rule = format!("frozen/{relay}");
+    check(
+        GOVERNANCE,
+        &abi::voteAccessCall::new((rule, true, 2, seen)).abi_encode(),
         -50_000,
     );
     let setting = Configuration::setValueByKeyCall::new(("tx_count_limit".into(), "77".into()));
@@ -81,11 +91,11 @@ fn seat_acts_directly_and_never_through_a_contract() {
     check(PERMISSION, &insert("t", &stranger.to_string()), -50_000);
     check(
         PERMISSION,
-        &Permission::removeCall::new(("t".into(), stranger.to_string())).abi_encode(),
+        &Permission::removeCall::new(("t".into(), listed.to_string())).abi_encode(),
         -50_000,
     );
     check(LIFE_CYCLE, &freeze(contract), -51_905);
-    check(LIFE_CYCLE, &unfreeze(contract), -51_905);
+    check(LIFE_CYCLE, &unfreeze(frozen), -51_905);
     check(
         LIFE_CYCLE,
         &LifeCycle::grantManagerCall::new((contract, stranger)).abi_encode(),
@@ -93,7 +103,7 @@ fn seat_acts_directly_and_never_through_a_contract() {
     );
     check(
         LIFE_CYCLE,
-        &LifeCycle::revokeManagerCall::new((contract, stranger)).abi_encode(),
+        &LifeCycle::revokeManagerCall::new((contract, listed)).abi_encode(),
         -51_905,
     );
 

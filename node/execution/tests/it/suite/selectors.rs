@@ -92,7 +92,7 @@ fn system_events_and_errors_use_the_evm_hash() {
 
     let contract = chain.deploy(sender(7), STORE);
     assert_eq!(
-        chain.code(1, LIFE_CYCLE, freezeCall { target: contract }.abi_encode()),
+        chain.code(7, LIFE_CYCLE, freezeCall { target: contract }.abi_encode()),
         1
     );
     let (status, output, _) = chain.call(sender(7), contract, words(&[1, 2]));

@@ -10,10 +10,7 @@ use super::*;
 fn closed(table: &str) -> Tables {
     let mut tables = Tables::new();
     tables.fill("k", &[1]);
-    assert_eq!(
-        tables.chain.code(1, PERMISSION, grant(table, &sender(7).to_string())),
-        1
-    );
+    tables.chain.agree(PERMISSION, &grant(table, &sender(7).to_string()));
     tables
 }
 
@@ -37,7 +34,7 @@ fn user_table_takes_writes_only_from_its_list() {
     tables.signer = sender(7);
     assert_eq!(tables.code(&with_handles([insert_entry("k")])), 1);
     let revoke = Permission::removeCall::new(("t".into(), sender(7).to_string()));
-    assert_eq!(tables.chain.code(1, PERMISSION, revoke.abi_encode()), 1);
+    tables.chain.agree(PERMISSION, &revoke.abi_encode());
     tables.signer = sender(9);
     assert_eq!(tables.code(&[remove("k", "{}")]), 2);
 }
@@ -47,6 +44,9 @@ fn seat_may_be_listed_and_counts_from_the_next_block() {
     let mut tables = Tables::new();
     let (to, input) = insert("k", "{}");
     let closing = (sender(1), Some(PERMISSION), grant("t", &sender(2).to_string()));
+    for seat in [2, 3] {
+        assert_eq!(tables.chain.code(seat, PERMISSION, closing.2.clone()), 0);
+    }
     let executed = tables.chain.block(&[closing, (sender(9), Some(to), input)]);
     assert!(executed.receipts.iter().all(|receipt| receipt.output[..] == word(1)));
     assert_eq!(tables.code(&[insert("k", "{}")]), -50_000);
@@ -79,10 +79,19 @@ fn contract_s_write_rule_covers_the_tables_that_it_writes() {
         1
     );
     let creation = create(TABLE_FACTORY, "u", "id", "a");
-    for write in [insert_entry("k"), update_rows("k"), remove_rows("k"), creation] {
-        tables.raises(&with_handles([write]), "the calling contract");
+    let name = register("Shop", "1", &place(1).to_string(), "");
+    tables.fill("k", &[1]);
+    for write in [
+        insert_entry("k"),
+        update_rows("k"),
+        remove_rows("k"),
+        creation,
+        insert("k", "{}"),
+        name,
+    ] {
+        tables.raises(&with_handles([write]), "may not write to contract");
     }
-    tables.raises(&with_kv_handles([kv_set("k")]), "the calling contract");
+    tables.raises(&with_kv_handles([kv_set("k")]), "may not write to contract");
     tables.signer = sender(7);
     assert_eq!(tables.code(&with_handles([insert_entry("k")])), 1);
 }
