@@ -169,7 +169,8 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
     })
 }
 
-const fn consensus_kind(kind: ConsensusType) -> ConsensusKind {
+/// Converts the consensus protocol of a manifest into that of a genesis document.
+pub const fn consensus_kind(kind: ConsensusType) -> ConsensusKind {
     match kind {
         ConsensusType::PBFT => ConsensusKind::Pbft,
         ConsensusType::Raft => ConsensusKind::Raft,

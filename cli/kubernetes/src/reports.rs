@@ -10,15 +10,16 @@ use althing_cli::status::{
     Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
 use althing_client::http::Connection;
-use althing_crds::v1alpha1::{ConsensusType, Node};
+use althing_crds::v1alpha1::Node;
 use althing_kubernetes::lower::LiveFacts;
 use althing_kubernetes::placement::placement;
 use althing_kubernetes::settings::Settings;
+use althing_operator::genesis::consensus_kind;
 use althing_operator::group_id;
 use althing_operator::manifest::status::read_all;
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::plan::Placement;
-use althing_types::genesis::{ConsensusKind, Cryptography};
+use althing_types::genesis::Cryptography;
 use futures::future::join_all;
 use kube::Client;
 
@@ -96,11 +97,7 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
     // another.
     let groups = manifests.groups.iter().filter_map(|(name, group)| {
         group.status.as_ref()?.genesis_hash.as_ref()?;
-        let protocol = match group.spec.genesis.consensus.kind {
-            ConsensusType::PBFT => ConsensusKind::Pbft,
-            ConsensusType::Raft => ConsensusKind::Raft,
-            ConsensusType::Aura => ConsensusKind::Aura,
-        };
+        let protocol = consensus_kind(group.spec.genesis.consensus.kind);
         let known = KnownGroup {
             name: Some(name.clone()),
             protocol: Some(protocol),

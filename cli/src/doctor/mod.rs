@@ -14,6 +14,7 @@ mod network;
 mod node;
 mod store;
 mod symptom;
+mod tolerance;
 mod undeclared;
 
 use std::io::{IsTerminal, stdout};
@@ -53,6 +54,7 @@ pub(crate) async fn examine(
     findings.extend(encryption::examine(status));
     findings.extend(bridge::examine(status));
     findings.extend(group::without_spare(status));
+    findings.extend(tolerance::examine(status));
     let of_platform = backend.examine(observation, status, &findings).await?;
     findings.extend(of_platform);
     if status.platform == Platform::Cluster {

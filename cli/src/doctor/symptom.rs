@@ -2,6 +2,8 @@
 //! selects a translation by the kind.
 
 use althing_bridge_types::Cause;
+use althing_crds::v1alpha1::AgencyPowers;
+use althing_operator::governance::tolerance::describe_powers;
 use althing_operator::status::Reason;
 use serde::Serialize;
 
@@ -43,6 +45,9 @@ pub enum Symptom {
     SealersDown { nodes: Vec<String> },
     #[error("tolerates no fault")]
     NoSpareSealer,
+    /// Single agencies have powers that the group could avoid, and that its manifest does not accept.
+    #[error("{}", describe_powers(alone))]
+    PowerConcentrated { alone: Vec<AgencyPowers> },
     #[error("makes no blocks, although transactions have waited for half a minute")]
     ConsensusStalled,
     #[error("the group has forked at block {height}")]

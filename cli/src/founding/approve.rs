@@ -21,6 +21,19 @@ pub(super) struct Requests {
     pub(super) seat: Option<RequestedSeat>,
 }
 
+impl Requests {
+    /// Returns the requests for `group` in the manifest of an external `agency`, if there are any.
+    pub(super) fn declared(view: &View, agency: &str, group: &str) -> Option<Self> {
+        let external = view.known.agencies.get(agency)?.spec.external.as_ref()?;
+        let signed = external.requests.iter().find(|it| it.group == group)?;
+        Some(Self {
+            group: signed.group.clone(),
+            members: signed.members.clone(),
+            seat: signed.seat,
+        })
+    }
+}
+
 /// A new agency and its requests to join groups. `bundle` holds the agency's manifests as relayed by peer nodes, or is
 /// `None` if the requests were found in this namespace's manifests.
 pub(super) struct Asked {

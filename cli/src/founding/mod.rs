@@ -22,6 +22,7 @@ mod init;
 pub mod letter;
 mod registrar;
 mod run;
+mod tolerance;
 mod view;
 
 pub use args::{Command, Common};

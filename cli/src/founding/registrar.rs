@@ -4,8 +4,6 @@
 //! `invite` builds an invitation. `admit` verifies the application that answers it, adds the new agency to the
 //! manifests, and builds the welcome with that agency's certificate.
 
-use std::collections::BTreeMap;
-
 use althing_crds::v1alpha1::{Consortium, Trust};
 use althing_operator::controller::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
@@ -421,22 +419,12 @@ fn computed_hash(view: &View, group: &GroupName) -> anyhow::Result<String> {
     let known = &view.known;
     let consortium = view.consortium()?.1;
     let spec = &known.groups.get(group).context("no Group")?.spec;
-    let ids = known.nodes.iter().filter_map(|(name, it)| {
-        let stated = it.spec.external.as_ref().map(|it| &it.node_id);
-        let id = stated.or_else(|| it.status.as_ref().map(|it| &it.node_id))?;
-        Some((name.clone(), id.as_ref()?.parse().ok()?))
-    });
-    let accounts = known.agencies.iter().filter_map(|(name, it)| {
-        let stated = it.spec.external.as_ref().map(|it| &it.governance_account);
-        let account = stated.or_else(|| it.status.as_ref().map(|it| &it.governance_account))?;
-        Some((name.clone(), account.as_ref()?.parse().ok()?))
-    });
     let inputs = GenesisInputs {
         chain_id: u64::try_from(consortium.spec.chain_id)?,
         cryptography: edition::declared(consortium),
         group_id: GroupId::try_from(u32::try_from(spec.group_id)?)?,
-        sealers: &ids.collect::<BTreeMap<_, _>>(),
-        accounts: &accounts.collect::<BTreeMap<_, _>>(),
+        sealers: &view.node_ids(),
+        accounts: &view.accounts(),
     };
     let made = genesis::make(&spec.genesis, &inputs).and_then(GenesisDocument::of);
     Ok(made.map_err(error_of)?.hash.to_string())

@@ -21,7 +21,7 @@ use super::folder::{DRAFT, Folder, INVITED, name_of};
 use super::init::{self, FIRST_GROUP};
 use super::letter::{Invitation, Letter};
 use super::view::View;
-use super::{applicant, approve, registrar};
+use super::{applicant, approve, registrar, tolerance};
 use crate::backend::Backend;
 use crate::phrase::Phrase;
 use crate::status::{Approval, Platform, StatusClient};
@@ -132,6 +132,15 @@ impl Session<'_> {
 
     fn next(&mut self, who: impl std::fmt::Display, what: impl std::fmt::Display) {
         self.report.next.push(format!("{who}: {what}"));
+    }
+
+    /// Adds a note on how the `requests` of a new `agency` change what single agencies can do to a running group.
+    async fn note_tolerance(&mut self, view: &View, agency: &AgencyName, requests: &approve::Requests) {
+        let client = StatusClient::new(Arc::clone(self.backend));
+        let status = Box::pin(client.fetch()).await.ok();
+        self.report
+            .notes
+            .extend(tolerance::after_joining(view, status.as_ref(), agency, requests));
     }
 
     async fn view(&self) -> anyhow::Result<View> {
@@ -276,11 +285,13 @@ impl Session<'_> {
         let view = self.until_running(group).await?;
         if group.is_some() {
             self.note(format!("{FIRST_GROUP} runs."));
+            self.report.notes.extend(tolerance::at_start(&view, FIRST_GROUP));
             self.next("you", self.status_command(&view));
             self.next("you, to add another company", self.command(&view, "invite AGENCY"));
         } else {
             self.note(format!(
-                "{FIRST_GROUP} waits for a second founder. Until you invite one, you can edit its terms in {FIRST_GROUP}.{DRAFT}."
+                "{FIRST_GROUP} waits for a second founder. Until you invite one, you can edit its terms in {FIRST_GROUP}.{DRAFT}. \
+                 With equal shares, either founder alone will be able to stop the group."
             ));
             self.next("you", self.command(&view, "invite AGENCY"));
         }
@@ -370,6 +381,12 @@ impl Session<'_> {
         self.commit(&view, folder, false).await?;
         let (view, welcome) = self.until(|view| registrar::welcome(view, &invitation)).await?;
         self.note(format!("{name} has its certificate."));
+        let group = invitation.terms.group.as_str();
+        if invitation.terms.is_founding() {
+            self.report.notes.extend(tolerance::at_start(&view, group));
+        } else if let Some(requests) = approve::Requests::declared(&view, name.as_str(), group) {
+            self.note_tolerance(&view, name, &requests).await;
+        }
         self.report.phrase = Some(registrar::phrase(&view)?.to_string());
         let file = self.send(&Letter::Welcome(welcome), out)?;
         let members = invitation.objects.iter().filter(|it| it["kind"] == "Agency");
@@ -394,6 +411,7 @@ impl Session<'_> {
         let view = self.until_running(is_founder.then_some(group.as_str())).await?;
         if is_founder {
             self.note(format!("{group} runs."));
+            self.report.notes.extend(tolerance::at_start(&view, group.as_str()));
         } else {
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
             self.report.phrase = Some(Phrase::of(welcome.to.as_str(), view.own_agency()?.1, &[])?.to_string());
@@ -425,6 +443,8 @@ impl Session<'_> {
         let declared: Vec<_> = members.chain(seat).collect();
         if !declared.is_empty() {
             self.note(format!("You declare in {}: {}.", requests.group, declared.join(", ")));
+            self.note_tolerance(&view.with(folder.clone())?, &args.agency, &requests)
+                .await;
         }
         self.commit(&view, folder, false).await?;
         let (view, ()) = self

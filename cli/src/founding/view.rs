@@ -8,6 +8,7 @@ use althing_crds::v1alpha1::{Agency, Consortium};
 use althing_operator::controller::Hold;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::name::{AgencyName, ConsortiumName, NodeName};
+use althing_types::{Address, NodeId};
 use anyhow::{Context, anyhow, bail, ensure};
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -151,6 +152,26 @@ impl View {
         self.own_agencies()
             .next()
             .context("the folder has no Agency of your own")
+    }
+
+    /// Returns the nodeID of each Node whose manifest or status has one.
+    pub(super) fn node_ids(&self) -> BTreeMap<NodeName, NodeId> {
+        let ids = self.known.nodes.iter().filter_map(|(name, it)| {
+            let stated = it.spec.external.as_ref().map(|it| &it.node_id);
+            let id = stated.or_else(|| it.status.as_ref().map(|it| &it.node_id))?;
+            Some((name.clone(), id.as_ref()?.parse().ok()?))
+        });
+        ids.collect()
+    }
+
+    /// Returns the governance account of each Agency whose manifest or status has one.
+    pub(super) fn accounts(&self) -> BTreeMap<AgencyName, Address> {
+        let accounts = self.known.agencies.iter().filter_map(|(name, it)| {
+            let stated = it.spec.external.as_ref().map(|it| &it.governance_account);
+            let account = stated.or_else(|| it.status.as_ref().map(|it| &it.governance_account))?;
+            Some((name.clone(), account.as_ref()?.parse().ok()?))
+        });
+        accounts.collect()
     }
 
     pub(super) fn own_nodes(&self) -> Vec<&NodeName> {

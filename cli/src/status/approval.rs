@@ -1,6 +1,7 @@
 //! Lists the governance changes that are open to a vote, with their votes and effects. This module performs no I/O.
 
 use althing_governance::{Ballot, BlockTime, ChangeId, Role, Subject, SystemConfig};
+use althing_operator::governance::tolerance::{Owners, ToleranceChange};
 use althing_operator::governance::{
     AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, UnverifiedKey, awaited_sealers, entries, open,
     role_text,
@@ -60,6 +61,9 @@ pub struct Approval {
     pub effect: Option<Effect>,
     #[serde(skip)]
     pub ballot: Option<Ballot>,
+    /// How the change affects what single agencies can do to the group. This is `None` if it changes no sealer, seat
+    /// or threshold, or if no node supplied the governance state.
+    pub tolerance: Option<ToleranceChange>,
     /// This namespace's agencies that have a committee seat and have not voted for the change.
     /// [`super::AgencyState::may_sign`] says whether the user can act for such an agency.
     #[serde(skip)]
@@ -71,7 +75,12 @@ pub struct Approval {
 
 /// Returns the changes that are open to a vote in `group`. Changes in the manifests that refer to something unknown,
 /// such as a node without a nodeID, are reported in `gaps`.
-pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut Vec<Gap>) -> Vec<Approval> {
+pub(super) fn of_group(
+    observation: &Observation,
+    owners: &Owners,
+    group: &GroupState,
+    gaps: &mut Vec<Gap>,
+) -> Vec<Approval> {
     let Some(name) = &group.name else { return vec![] };
     let Some(view) = &group.chain else {
         let status = observation.status(&ObjectRef::Group(name.clone()));
@@ -102,6 +111,7 @@ pub(super) fn of_group(observation: &Observation, group: &GroupState, gaps: &mut
             unverified: index
                 .names()
                 .unverified(&view.governance, &change.ballot.request, &declared_requests),
+            tolerance: ToleranceChange::of(view, owners, std::slice::from_ref(&change.ballot.request)),
             ..on_chain(observation, (name, group), view, &change)
         }
     });
@@ -152,6 +162,7 @@ fn on_chain(
         effect_text: Some(change.effect.describe(names)),
         effect: Some(change.effect.clone()),
         ballot: Some(ballot.clone()),
+        tolerance: None,
         may_vote: may_vote.into_iter().map(|(agency, _)| agency.clone()).collect(),
         may_withdraw: may_withdraw.into_iter().map(|(agency, _)| agency.clone()).collect(),
     }
@@ -187,6 +198,7 @@ fn recorded(observation: &Observation, name: &GroupName, group: &GroupState, cha
         effect_text: effect.as_ref().map(|it| it.describe(observation.index.names())),
         effect,
         ballot: None,
+        tolerance: None,
         may_vote: vec![],
         may_withdraw: vec![],
     })

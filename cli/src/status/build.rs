@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
+use althing_operator::governance::tolerance::{Owners, Shares, unaccepted};
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus, silent_sealers};
@@ -28,7 +29,9 @@ impl NamespaceStatus {
             .node_names()
             .map(|it| observation.node(it, &groups))
             .collect();
+        let owners = observation.owners();
         for group in &mut groups {
+            observation.add_tolerance(group, &owners);
             observation.judge(group, &nodes);
         }
         // A sealer that could not be queried counts as in sync if a peer reports it as live.
@@ -43,7 +46,7 @@ impl NamespaceStatus {
         let mut gaps = observation.gaps.clone();
         let approvals = groups
             .iter()
-            .flat_map(|it| approval::of_group(observation, it, &mut gaps));
+            .flat_map(|it| approval::of_group(observation, &owners, it, &mut gaps));
         Self {
             namespace: observation.index.namespace.clone(),
             platform: observation.platform,
@@ -58,6 +61,7 @@ impl NamespaceStatus {
             findings: vec![],
             gaps,
             index: observation.index.clone(),
+            owners,
             manifests: observation.manifests.clone(),
             source: observation.source.clone(),
         }
@@ -126,7 +130,7 @@ impl Observation {
         (sealers, observers.into_iter().collect())
     }
 
-    /// Builds the state of a group, except for the fields that [`Self::judge`] later derives from its members.
+    /// Builds the state of a group, except for the fields that [`Self::add_tolerance`] and [`Self::judge`] fill in.
     fn group(&self, id: GroupId) -> GroupState {
         let known = self.groups.get(&id).cloned().unwrap_or_default();
         let (sealers, observers) = self.lists(id);
@@ -145,6 +149,8 @@ impl Observation {
             verdict: Verdict::Unknown,
             quorum: fault_model.quorum(sealers.len()),
             faults_tolerated: fault_model.faults_tolerated(sealers.len()),
+            tolerance: None,
+            unaccepted_powers: vec![],
             possible_voters: sealers.len(),
             sealers,
             observers,
@@ -164,6 +170,33 @@ impl Observation {
             chain: chain.cloned(),
             permissions: permissions.or_else(recorded).unwrap_or_default(),
         }
+    }
+
+    /// Returns the name of the agency that runs `node`, according to its process or else its manifest.
+    fn agency_of(&self, node: &NodeName) -> Option<&str> {
+        let own = self.nodes.get(node).and_then(|own| own.agency.as_ref());
+        own.map(AgencyName::as_str)
+            .or_else(|| self.manifests.as_ref()?.agency_name_of(node.as_str()))
+    }
+
+    fn owners(&self) -> Owners {
+        Owners::new(&self.index.nodes, &self.index.accounts, |node| self.agency_of(node))
+    }
+
+    /// Fills in what single agencies can do to `group`, and which of those powers its manifest does not accept.
+    fn add_tolerance(&self, group: &mut GroupState, owners: &Owners) {
+        // On a machine, the recorded status dates from the last `up` and may be outdated.
+        let recorded = self
+            .group_status(group.id)
+            .filter(|_| self.platform == Platform::Cluster);
+        let current = group
+            .chain
+            .as_ref()
+            .map(|it| Shares::of_chain(&it.governance, owners).tolerance());
+        group.tolerance = current.or_else(|| recorded?.facts.tolerance.clone());
+        let local = self.group_manifest(group).and_then(|it| it.spec.local.as_ref());
+        let accepted = local.map_or(&[][..], |it| &it.accepted_powers);
+        group.unaccepted_powers = group.tolerance.iter().flat_map(|it| unaccepted(it, accepted)).collect();
     }
 
     /// Adds node names to a node's `message`, which refers to other nodes only by the first digits of their nodeIDs.
@@ -205,9 +238,7 @@ impl Observation {
         NodeState {
             namespace: self.index.namespace.clone(),
             name: name.clone(),
-            agency: own
-                .and_then(|own| own.agency.clone())
-                .or_else(|| AgencyName::new(&*spec?.agency).ok()),
+            agency: self.agency_of(name).and_then(|it| AgencyName::new(it).ok()),
             node_id,
             is_own: own.is_some() || is_suspended,
             state: match own {

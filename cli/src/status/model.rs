@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use althing_crds::v1alpha1::PermissionStatus;
+use althing_crds::v1alpha1::{AgencyPowers, AgencyTolerance, PermissionStatus};
 use althing_governance::{PROTOCOL_VERSION, Role};
 use althing_operator::governance::ChainView;
+use althing_operator::governance::tolerance::Owners;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::available_range::HistoryStatus;
@@ -57,6 +58,8 @@ pub struct NamespaceStatus {
     pub gaps: Vec<Gap>,
     /// The mapping of names to nodeIDs and accounts, and the changes that the manifests declare.
     pub index: NamespaceIndex,
+    /// The agencies to which nodeIDs and governance accounts belong.
+    pub owners: Owners,
     /// The namespace's manifests, or `None` if it runs on this machine and the folder of manifests cannot be read.
     pub manifests: Option<Arc<NamespaceManifests>>,
     /// The folder or file of manifests that was last passed to `althing up`. This is `None` on a cluster.
@@ -241,6 +244,10 @@ pub struct GroupState {
     /// The number of sealers that can be down without stopping the group. It is computed from the total number of
     /// sealers, including those that are already down.
     pub faults_tolerated: usize,
+    /// What single agencies can do to the group, or `None` if neither a node nor an operator has reported its state.
+    pub tolerance: Option<AgencyTolerance>,
+    /// The powers of single agencies that the group could avoid, and that its manifest does not accept.
+    pub unaccepted_powers: Vec<AgencyPowers>,
     pub leader: Option<NodeId>,
     pub view: Option<u64>,
     /// The greatest block height that a local node reports, or `None` if none reports on the group.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::PermissionStatus;
+use althing_operator::governance::tolerance;
 use althing_operator::name::Namespace;
 use althing_operator::permissions::of_name;
 use althing_operator::status::ObjectRef;
@@ -429,8 +430,8 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
     }
 }
 
-/// Formats the table of groups and their health, followed by notes on protocol versions and archive nodes, and by the
-/// groups' Ethereum endpoints.
+/// Formats the table of groups and their health, followed by notes on the powers of single agencies, protocol versions
+/// and archive nodes, and by the groups' Ethereum endpoints.
 pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
     let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
@@ -448,6 +449,15 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
             group.verdict.as_str().to_owned(),
         ];
         table.painted_row(cells, 6, verdict_style(group.verdict));
+        if let Some(found) = &group.tolerance {
+            let style = if group.unaccepted_powers.is_empty() {
+                Style::Plain
+            } else {
+                Style::Waiting
+            };
+            let lines = wrap(&format!("group {id}: {}", tolerance::describe(found)), width);
+            notes.extend(lines.iter().map(|line| paint.paint(style, line) + "\n"));
+        }
         if let Some(raised) = group.raised {
             notes += &format!("group {id}: {raised}\n");
         }

@@ -107,6 +107,9 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
         .map(|effect| format!("; {effect}"));
     let act = act(&status, approval, &agency, args.withdraw)?;
     output::line_to_stderr(&format!("{act}{}", effect.collect::<String>()));
+    if let Some(tolerance) = approval.tolerance.as_ref().filter(|_| !args.withdraw) {
+        output::line_to_stderr(&format!("if it passes: {tolerance}"));
+    }
     let outcome = cast(client, &status, approval, &agency, args.withdraw).await?;
     match format {
         Format::Json => output::json(&outcome)?,

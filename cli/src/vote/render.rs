@@ -34,6 +34,9 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
             text += &field("mind", "fewer sealers may fail afterwards");
         }
     }
+    if let Some(tolerance) = &approval.tolerance {
+        text += &field("power", &tolerance.to_string());
+    }
     let listed = |before: &str, names: &[String]| match names {
         [] => String::new(),
         names => format!("{before}{}", names.join(", ")),

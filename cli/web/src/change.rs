@@ -7,13 +7,14 @@ use althing_cli::status::{Approval, ChainRole, GroupState};
 use althing_governance::fisco_abi::DEPLOY_TABLE;
 use althing_governance::{AccessRule, ChangeRequest, GovernanceRefusal, Role};
 use althing_operator::governance::{Deployment, Effect, Majority, Tolerance, role_text};
+use althing_operator::governance::tolerance::ToleranceChange;
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission};
 use maud::{Markup, html};
 
 use crate::context::Context;
 use crate::ui::{self, Tone};
-use crate::{states, t};
+use crate::{states, t, tolerance};
 
 /// Returns the name of the agency that owns `account`, or the abbreviated address if there is none.
 pub(crate) fn account(cx: &Context, account: &Address) -> String {
@@ -277,6 +278,11 @@ impl Consequences {
                 },
             ),
         }
+        if let (Some(chain), Some(request)) = (&group.chain, request)
+            && let Some(change) = ToleranceChange::of(chain, &cx.status.owners, std::slice::from_ref(request))
+        {
+            all.sentences.extend(tolerance::describe_change(cx, &change));
+        }
         all
     }
 
@@ -346,8 +352,8 @@ impl Consequences {
         self.say(tone, text);
     }
 
-    /// Adds the effects on the committee, including which agencies can decide or veto alone. `now` is the current
-    /// committee (`None` for a new group), and `then` the committee after the change.
+    /// Adds the effects on the seats and weights of the committee. `now` is the current committee (`None` for a new
+    /// group), and `then` the committee after the change.
     pub(crate) fn committee(&mut self, cx: &Context, now: Option<&Power>, then: &Power) {
         let both = (now, then);
         self.figure(t!(cx, "Seats", "席位"), both, |it| it.seats.len().to_string());
@@ -357,49 +363,8 @@ impl Consequences {
         self.figure(t!(cx, "Votes needed", "所需票数"), both, |it| {
             it.majority.needed.to_string()
         });
-        let list = |names: &[&str]| cx.language.list(names);
-        let rulers = then.deciding();
-        let blockers = then.blocking();
-        if !rulers.is_empty() {
-            let is_new = now.is_some_and(|now| now.deciding() != rulers);
-            let text = t!(
-                cx,
-                "Afterwards {it} decides alone.",
-                "此后 {it} 可以独自决定。",
-                it = list(&rulers)
-            );
-            self.say(if is_new { Tone::Bad } else { Tone::Warning }, text);
-        } else if blockers.is_empty() {
-            self.say(
-                Tone::Good,
-                t!(
-                    cx,
-                    "No agency can decide or block a change alone.",
-                    "任何机构都不能独自决定或阻止变更。"
-                ),
-            );
-        } else {
-            let text = t!(
-                cx,
-                "No change can pass without {it}.",
-                "没有 {it} 的同意，任何变更都无法通过。",
-                it = list(&blockers)
-            );
-            self.say(Tone::Info, text);
-        }
         let Some(now) = now else { return };
         let has_seat = |name: &str| then.seats.iter().any(|(it, _)| it == name);
-        let mut overruled = now.blocking();
-        overruled.retain(|it| has_seat(it) && !blockers.contains(it));
-        if !overruled.is_empty() {
-            let text = t!(
-                cx,
-                "{it} can be outvoted, which is not possible now.",
-                "{it} 将失去现有的否决权。",
-                it = list(&overruled)
-            );
-            self.say(Tone::Warning, text);
-        }
         for (name, _) in now.seats.iter().filter(|(name, _)| !has_seat(name)) {
             let text = t!(
                 cx,
@@ -507,9 +472,7 @@ impl Consequences {
 /// Computes a committee's total weight, and the least weight that exceeds `threshold` percent of it and so passes a
 /// change.
 pub(crate) fn majority<'a>(weights: impl Iterator<Item = &'a u32>, threshold: u32) -> Majority {
-    let all: u64 = weights.copied().map(u64::from).sum();
-    let needed = all * u64::from(threshold) / 100 + 1;
-    Majority { needed, all }
+    Majority::of(weights.copied().map(u64::from).sum(), threshold)
 }
 
 /// The distribution of voting power in a committee: each member's name and weight, and the weight needed to pass a
@@ -525,41 +488,5 @@ impl Power {
         let mut seats: Vec<_> = seats.iter().map(|(it, weight)| (account(cx, it), *weight)).collect();
         seats.sort();
         Self { seats, majority }
-    }
-
-    fn those(&self, holds: impl Fn(u64) -> bool) -> Vec<&str> {
-        let seats = self.seats.iter().filter(|(_, weight)| holds(u64::from(*weight)));
-        seats.map(|(name, _)| name.as_str()).collect()
-    }
-
-    fn deciding(&self) -> Vec<&str> {
-        self.those(|weight| weight >= self.majority.needed)
-    }
-
-    fn blocking(&self) -> Vec<&str> {
-        self.those(|weight| self.majority.all.saturating_sub(weight) < self.majority.needed)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn weights_and_threshold_say_who_decides_and_who_blocks() {
-        let power = |weights: &[u32], threshold| Power {
-            seats: ["a", "b", "c"]
-                .iter()
-                .zip(weights)
-                .map(|(name, it)| (name.to_string(), *it))
-                .collect(),
-            majority: majority(weights.iter(), threshold),
-        };
-        let none: [&str; 0] = [];
-        assert_eq!(power(&[1, 1], 50).blocking(), ["a", "b"]);
-        assert_eq!(power(&[1, 1, 1], 50).blocking(), none);
-        assert_eq!(power(&[1, 1, 1], 67).blocking(), ["a", "b", "c"]);
-        assert_eq!(power(&[2, 1, 1], 50).deciding(), none);
-        assert_eq!(power(&[3, 1, 1], 50).deciding(), ["a"]);
     }
 }

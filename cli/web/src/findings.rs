@@ -165,6 +165,13 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::SealersShareStore { .. } => "过多共识节点共用一台数据库服务器",
         Symptom::NoOperator => "没有控制器",
         Symptom::SealersDown { nodes } => return format!("其他机构的共识节点已离线：{}", nodes.join("、")),
+        Symptom::PowerConcentrated { alone } => {
+            let names: Vec<_> = alone
+                .iter()
+                .map(|it| it.agency.as_deref().unwrap_or("未知方"))
+                .collect();
+            return format!("单个机构的控制力过大：{}", names.join("、"));
+        }
         Symptom::NoSpareSealer => "无法容忍任何故障",
         Symptom::NamespaceUnprotected => "一条 kubectl delete namespace 命令即可删除其密钥和账本",
         Symptom::OperatorUnknown => "可能没有控制器",

@@ -51,6 +51,7 @@ pub mod recent;
 mod routes;
 mod server;
 pub mod states;
+mod tolerance;
 pub mod ui;
 pub mod words;
 

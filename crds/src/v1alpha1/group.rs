@@ -12,6 +12,7 @@ use super::common::Attestation;
 use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
 use super::permissions::{AgreedPermission, GenesisPermissions, PermissionStatus};
+use super::tolerance::{AgencyPowers, AgencyTolerance};
 
 /// The CEL rule that makes `spec.genesis` immutable once the operator has recorded it. Only its hash may be added, and
 /// absent optional fields must stay absent. Edits are allowed while the status reports `GenesisRecordDiffers`, so that
@@ -452,6 +453,11 @@ pub struct GroupLocal {
         deserialize_with = "super::timestamp::optional"
     )]
     pub pause_until: Option<Time>,
+    /// What single agencies may be able to do to the group without a warning from `doctor`, in the format of
+    /// `status.tolerance.alone`. `doctor` warns again when an agency gains a power that is not listed for it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub accepted_powers: Vec<AgencyPowers>,
     /// Creates the Service `GROUP-rpc`, which gives JSON-RPC clients and FISCO BCOS SDKs a single address for the nodes
     /// that serve the group. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -545,6 +551,10 @@ pub struct GroupStatus {
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<i32>,
+    /// Which agencies can alone stop the group, fork it, make its blocks, decide a vote or block one. Absent until a
+    /// node of this namespace has reported the state of the chain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tolerance: Option<AgencyTolerance>,
     /// The current permissions on the chain. Absent if the group never had any, in which case everyone may read, send
     /// transactions and deploy contracts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -19,6 +19,7 @@ mod permissions;
 mod storage;
 mod template;
 mod timestamp;
+mod tolerance;
 
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
@@ -49,3 +50,4 @@ pub use storage::{
 };
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
+pub use tolerance::{AgencyPowers, AgencyTolerance, Power};

@@ -51,6 +51,7 @@ around:
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
     genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
+    "local.acceptedPowers[]": {agency: agency-a, powers: [MakeBlocks]}
   Node:
     "resources.claims[]": {name: device}
     encryption: {secretName: nothing}
@@ -66,7 +67,7 @@ lasting:
 unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend]
   Agency: [approval, image, suspend]
-  Group: [local.pauseUntil]
+  Group: [local.acceptedPowers, local.pauseUntil]
   Node: [deletionPolicy, p2p.listen, storage.engine, suspend]
 
 values:
@@ -219,6 +220,8 @@ values:
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     groupId: {usual: 78, others: 1}
+    "local.acceptedPowers[].agency": {usual: agency-b}
+    "local.acceptedPowers[].powers": {usual: [Stop, Fork]}
     local.checkpoint: {wrong: block 5120}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     local.service.clientNamespaces: {usual: [shop]}

@@ -34,12 +34,21 @@ async fn has_sealers(desk: &Shell, company: &str, count: usize) {
     desk.run_commands(&commands, Duration::from_secs(90)).await.unwrap();
 }
 
+/// Checks that a company's `status` describes group 1 with these words, and that its `doctor` warns of no agency.
+async fn has_tolerance_without_a_warning(desk: &Shell, company: &str, words: &str) {
+    let commands = format!("{company} status || true\n{company} doctor -o json || true\n");
+    let said = desk.run_commands(&commands, PATIENCE).await.unwrap();
+    assert!(said.contains(&format!("group 1: {words}")), "{said}");
+    assert!(!said.contains("powerConcentrated"), "{said}");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn two_companies_found_a_group_with_five_commands() {
     let _room = room::enter().await;
     let desk = founded("").await;
     has_sealers(&desk, "a", 4).await;
     has_sealers(&desk, "b", 4).await;
+    has_tolerance_without_a_warning(&desk, "b", "agency-a or agency-b alone can stop").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -50,9 +59,13 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
         c join agency-c-invitation.yaml --dir agency-c
         a admit agency-c-application.yaml --phrase "$(cat agency-c/application-phrase.txt)" --dir agency-a
         c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" --dir agency-c
-        a approve agency-c --dir agency-a | grep 'Next, agency-b'
+        a approve agency-c --dir agency-a | tee approved
+        grep 'Next, agency-b' approved
         "#;
-    desk.run_commands(commands, PATIENCE).await.unwrap();
+    let said = desk.run_commands(commands, PATIENCE).await.unwrap();
+    // Both `admit` and `approve` say that the founders lose their veto.
+    let change = "Once agency-c has joined group-1: agency-a or agency-b alone will no longer";
+    assert_eq!(said.matches(change).count(), 2, "{said}");
 
     // Until B has heard the phrase, C could be the registrar's invention.
     let commands = r#"until b approvals >shown && [ $(grep -c 'unverified key' shown) = 2 ]; do sleep 0.5; done
@@ -80,8 +93,14 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
 async fn init_alone_starts_four_agencies() {
     let _room = room::enter().await;
     let desk = Shell::new().unwrap();
-    desk.run_commands("althing init\nalthing init\nalthing up\n", PATIENCE)
+    let said = desk
+        .run_commands("althing init\nalthing init\nalthing up\n", PATIENCE)
         .await
         .unwrap();
+    assert!(
+        said.contains("In group-1 as founded, no agency alone can stop"),
+        "{said}"
+    );
     has_sealers(&desk, "althing", 4).await;
+    has_tolerance_without_a_warning(&desk, "althing", "no agency alone can stop").await;
 }

@@ -21,6 +21,10 @@ async fn the_sample_is_healthy_and_takes_a_transaction_and_a_second_group() {
     run("cp -r deploy/samples/quickstart sample").await;
     let summary = run(UP).await;
     assert_eq!(healthy_groups(&summary), 1, "{summary}");
+    let status = run("althing status").await;
+    assert!(status.contains("group 1: no agency alone can stop"), "{status}");
+    let findings = run("althing doctor -o json || true").await;
+    assert!(!findings.contains("powerConcentrated"), "{findings}");
 
     // The sample runs on other ports here, so the URL comes from the output of `up`.
     let url = summary.split_whitespace().find(|word| word.ends_with("/group/1"));

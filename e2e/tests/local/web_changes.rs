@@ -131,6 +131,13 @@ impl Desk {
 async fn role_is_written_by_a_form_and_passed_by_clicks() {
     let _room = room::enter().await;
     let mut desk = Desk::start("four-agencies", "Manual").await;
+    desk.sees("#findings", "agency-a alone can make blocks").await;
+    desk.open("/network/groups/1").await;
+    desk.sees(
+        "#tolerance",
+        "agency-a can stop the group, fork the ledger, make blocks",
+    )
+    .await;
     desk.apply(
         "role",
         &[("group", "group-1"), ("node", "node-2"), ("role", "Observer")],
@@ -139,6 +146,7 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
 
     desk.open("/approvals").await;
     desk.sees("h2", "node-2 becomes an observer").await;
+    desk.sees("main", "agency-b will be able to stop the group").await;
     desk.sees("main", "Without a seat in group-1, agency-c and agency-d cannot vote.")
         .await;
     assert_eq!(desk.browser.count("a:has-text('Approve as')").await.unwrap(), 2);

@@ -98,6 +98,14 @@ pub struct Majority {
     pub all: u64,
 }
 
+impl Majority {
+    /// Returns the majority of a committee whose weights add up to `all`: the least weight above `threshold` percent.
+    pub fn of(all: u64, threshold: u32) -> Self {
+        let needed = all * u64::from(threshold) / 100 + 1;
+        Self { needed, all }
+    }
+}
+
 impl Effect {
     /// Returns the effect that `request` would have on the governance state `state`.
     pub fn of(state: &Governance, request: &ChangeRequest) -> Self {
@@ -108,10 +116,7 @@ impl Effect {
             ChangeRequest::Weight(account, weight) => {
                 let all: u64 = state.seats().values().copied().map(u64::from).sum();
                 let own = state.seats().get(account).copied().unwrap_or_default();
-                let majority = |all: u64| Majority {
-                    needed: all * u64::from(state.threshold()) / 100 + 1,
-                    all,
-                };
+                let majority = |all| Majority::of(all, state.threshold());
                 Self::Committee {
                     now: majority(all),
                     then: majority(all - u64::from(own) + u64::from(*weight)),

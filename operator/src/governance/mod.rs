@@ -27,6 +27,7 @@ mod effect;
 mod entry;
 mod names;
 pub mod rpc;
+pub mod tolerance;
 mod version;
 mod view;
 mod votes;

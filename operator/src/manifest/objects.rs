@@ -187,4 +187,9 @@ impl NamespaceManifests {
             _ => None,
         }
     }
+
+    /// Returns the name of the agency that runs `node`, or `None` if there is no such Node.
+    pub fn agency_name_of(&self, node: &str) -> Option<&str> {
+        Some(&self.nodes.get(node)?.spec.agency)
+    }
 }

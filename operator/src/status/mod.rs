@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{
-    AgencyTrust, Attestation, BridgeSignerStatus, FactSource, NodeStoreStatus, PermissionStatus, Revocations,
-    SignedRequests,
+    AgencyTolerance, AgencyTrust, Attestation, BridgeSignerStatus, FactSource, NodeStoreStatus, PermissionStatus,
+    Revocations, SignedRequests,
 };
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
@@ -434,6 +434,9 @@ pub struct StatusFacts {
     /// The number of a Group's sealers that can fail without stopping it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<u32>,
+    /// What single agencies can do to a Group. The value is kept while no node answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tolerance: Option<AgencyTolerance>,
     /// The read, send and deploy permissions in force in a Group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub permissions: Vec<PermissionStatus>,

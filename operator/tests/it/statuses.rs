@@ -336,6 +336,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 had_archive_node: true,
                 voted_out_by: vec!["agency-b".to_owned()],
                 faults_tolerated: faults,
+                tolerance: faults.map(|_| althing_crds::v1alpha1::AgencyTolerance::default()),
                 permissions: vec![althing_crds::v1alpha1::PermissionStatus {
                     permission: althing_crds::v1alpha1::PermissionName::Send,
                     allow: vec!["agency/agency-a".to_owned()],
@@ -442,6 +443,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             changes: all.changes,
             permissions: all.permissions,
             faults_tolerated: all.faults_tolerated,
+            tolerance: all.tolerance,
             attestations: all.attestations,
             checkpoints: all.checkpoints,
             requests: all.requests,

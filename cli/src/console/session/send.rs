@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::ChangeRequest;
 use althing_operator::governance::{ChainView, Effect, UnverifiedKey, rpc};
+use althing_operator::governance::tolerance::{Owners, ToleranceChange};
 use althing_operator::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow};
@@ -201,7 +202,17 @@ impl Session {
 
     /// Reads the governance state from `node`, and counts the votes for the requested change.
     async fn tally(&self, node: &RunningNode, command: &'static str, request: &ChangeRequest) -> anyhow::Result<Tally> {
-        Ok(self.count_votes(&self.chain_view(node).await?, command, request))
+        let view = self.chain_view(node).await?;
+        // The vote has been cast, so unreadable manifests must not fail the command. The owners are then unknown.
+        let manifests = self.backend.applied().await.ok();
+        let owners = Owners::new(&self.index.nodes, &self.index.accounts, |node| {
+            manifests.as_ref()?.agency_name_of(node.as_str())
+        });
+        let mut tally = self.count_votes(&view, command, request);
+        if let Some(change) = ToleranceChange::of(&view, &owners, std::slice::from_ref(request)) {
+            tally.effect = format!("{}; {change}", tally.effect);
+        }
+        Ok(tally)
     }
 
     pub(super) async fn chain_view(&self, node: &RunningNode) -> anyhow::Result<ChainView> {

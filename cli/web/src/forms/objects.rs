@@ -2,6 +2,7 @@
 
 use althing_crds::v1alpha1::{Group, GroupSpec, Node, NodeSpec, NodeStorage};
 use althing_operator::governance::Tolerance;
+use althing_operator::governance::tolerance::{Shares, unaccepted};
 use althing_operator::name::{GroupName, NodeName};
 use althing_types::genesis::ConsensusKind;
 use maud::html;
@@ -227,6 +228,7 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
         },
     });
     let spec: GroupSpec = serde_json::from_value(spec).map_err(anyhow::Error::from)?;
+    let by_agency = Shares::of_genesis(&spec.genesis, manifests).tolerance();
     let mut object = Group::new(name.as_str(), spec);
     object.metadata.namespace = namespace(sources);
 
@@ -255,6 +257,9 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
             majority: change::majority(seats.iter().map(|_| &1), threshold.into()),
         };
         consequences.committee(cx, None, &power);
+    }
+    for (tone, text) in crate::tolerance::describe(cx, &by_agency, &unaccepted(&by_agency, &[])) {
+        consequences.say(tone, text);
     }
     consequences.say(
         Tone::Info,

@@ -8,7 +8,7 @@ use super::{Size, drawing, signers};
 use crate::context::Context;
 use crate::page::{Page, Section};
 use crate::ui::{self, ROWS_MAX};
-use crate::{states, t, words};
+use crate::{states, t, tolerance, words};
 
 pub(super) fn page(cx: &Context, group: &GroupState) -> Page {
     let known = |value: Option<u64>| value.map_or_else(|| "?".to_owned(), words::number);
@@ -30,6 +30,7 @@ pub(super) fn page(cx: &Context, group: &GroupState) -> Page {
             (ui::figure(t!(cx, "Live sealers", "在线共识节点"), live, t!(cx, "{n} must sign a block", "出块需要 {n} 个签名", n = group.quorum)))
             (ui::figure(round, known(group.view), t!(cx, "rises when a leader fails", "主节点故障时递增")))
         }
+        (ui::card("tolerance", t!(cx, "What one agency can do alone", "单个机构的控制力"), tolerance::list(cx, group)))
         (signers::card(cx, group, &html! { (t!(cx, "Members and signatures", "成员与签名")) }))
         div.halves {
             (ui::card("drawing", t!(cx, "Links", "连接"), drawing(cx, Some(group), Size::Large)))

@@ -67,6 +67,7 @@ impl From<&GroupStatus> for StatusFacts {
                 .filter_map(|name| name.clone().try_into().ok())
                 .collect(),
             faults_tolerated: status.faults_tolerated.and_then(|faults| u32::try_from(faults).ok()),
+            tolerance: status.tolerance.clone(),
             permissions: status.permissions.clone(),
             changes: status.changes.iter().filter_map(change).collect(),
             attestations: status.attestations.iter().filter_map(signed).collect(),

@@ -92,6 +92,7 @@ impl From<&StatusFacts> for GroupStatus {
                 .map(ToString::to_string)
                 .collect(),
             faults_tolerated: facts.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
+            tolerance: facts.tolerance.clone(),
             permissions: facts.permissions.clone(),
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
             attestations: facts

@@ -11,6 +11,7 @@ use crate::accounts::key_warning;
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
 use crate::governance::{ChainView, Unresolved, VotePlan};
+use crate::governance::tolerance::{Owners, Shares};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 use crate::plan::disruption::{GroupSnapshot, NonParticipants, Sealer};
@@ -69,8 +70,14 @@ impl StatusContext<'_> {
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
                 facts.permissions = self.outcomes.names().permissions(&chain.governance);
+                facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.owners()).tolerance());
             } else if snapshot.is_reported && is_current {
-                facts.sealers = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
+                let sealers: Vec<_> = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
+                // The reports do not list the seats, so the tolerance of other sealers cannot be computed from them.
+                if BTreeSet::from_iter(&sealers) != BTreeSet::from_iter(&facts.sealers) {
+                    facts.tolerance = None;
+                }
+                facts.sealers = sealers;
                 facts.observers = snapshot.observers.clone();
             } else if facts.sealers.is_empty() {
                 facts.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
@@ -92,6 +99,11 @@ impl StatusContext<'_> {
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note());
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
+    }
+
+    fn owners(&self) -> Owners {
+        let agency_of = |node: &NodeName| Some(self.outcomes.validated_nodes.get(node)?.agency.as_str());
+        Owners::new(&self.outcomes.node_ids, &self.outcomes.accounts, agency_of)
     }
 
     /// Records in the status that the group has had an archive node, unless an annotation declares that it needs none.

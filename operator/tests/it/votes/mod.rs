@@ -3,6 +3,7 @@
 mod conflicts;
 mod recoveries;
 mod removed;
+mod tolerance;
 
 use std::collections::BTreeMap;
 

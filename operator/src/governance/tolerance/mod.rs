@@ -1,0 +1,279 @@
+//! Counts a group's fault tolerance by agencies: which of them can alone stop the group, fork it, make its blocks,
+//! decide a vote or block one (docs/tolerance.md).
+//!
+//! [`Shares`] says who holds the sealers and seats of a chain or of a genesis, and [`Shares::tolerance`] is the rule.
+//! [`unaccepted`] selects what `doctor` warns about, and [`ToleranceChange`] shows the effect of a vote.
+
+#[cfg(test)]
+mod tests;
+mod text;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_crds::v1alpha1::{AgencyPowers, AgencyTolerance, GroupGenesis, Power};
+use althing_governance::{ChangeRequest, Governance, Role};
+use althing_types::{Address, FaultModel, NodeId};
+use serde::Serialize;
+
+use super::effect::Majority;
+use super::view::ChainView;
+use crate::genesis::consensus_kind;
+use crate::manifest::NamespaceManifests;
+use crate::name::{AgencyName, NodeName};
+
+pub use text::{by_powers, caveats, describe, describe_powers, small_group_note};
+
+/// The name of an agency, or `None` for an owner that this namespace does not know.
+type Owner = Option<String>;
+
+/// The agencies to which nodeIDs and governance accounts belong, according to a namespace's manifests.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Owners {
+    nodes: BTreeMap<NodeId, Owner>,
+    accounts: BTreeMap<Address, Owner>,
+}
+
+impl Owners {
+    /// Creates the lookup from a namespace's nodeIDs and accounts. `agency_of` returns the agency of a Node, if it is
+    /// known. A key that two agencies claim has no known owner.
+    pub fn new<'a>(
+        nodes: &BTreeMap<NodeName, NodeId>,
+        accounts: &BTreeMap<AgencyName, Address>,
+        agency_of: impl Fn(&NodeName) -> Option<&'a str>,
+    ) -> Self {
+        Self {
+            nodes: undisputed(nodes.iter().filter_map(|(name, id)| Some((*id, agency_of(name)?)))),
+            accounts: undisputed(accounts.iter().map(|(name, account)| (*account, name.as_str()))),
+        }
+    }
+}
+
+/// Maps each key to the agency that claims it, or to `None` if several do.
+fn undisputed<'a, K: Ord>(claims: impl Iterator<Item = (K, &'a str)>) -> BTreeMap<K, Owner> {
+    let mut owners = BTreeMap::new();
+    for (key, agency) in claims {
+        let owner = owners.entry(key).or_insert_with(|| Some(agency.to_owned()));
+        owner.take_if(|first| first != agency);
+    }
+    owners
+}
+
+/// The owners of a group's sealers and committee seats, with the rules by which the group reaches decisions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Shares {
+    fault_model: FaultModel,
+    /// The owner of each sealer.
+    sealers: Vec<Owner>,
+    /// The owner and the weight of each seat.
+    seats: Vec<(Owner, u32)>,
+    /// The percentage of the weight that a change must exceed.
+    threshold: u32,
+}
+
+/// The sealers and the voting weight of one owner.
+#[derive(Clone, Copy, Default)]
+struct Share {
+    sealers: usize,
+    weight: u64,
+}
+
+impl Shares {
+    /// Returns the shares that are in force on a chain.
+    pub fn of_chain(state: &Governance, owners: &Owners) -> Self {
+        Self::after(state, owners, &[])
+    }
+
+    /// Returns the shares with which a group starts.
+    pub fn of_genesis(genesis: &GroupGenesis, manifests: &NamespaceManifests) -> Self {
+        let owner = |node: &String| manifests.agency_name_of(node).map(str::to_owned);
+        let seats = genesis.committee.iter().flat_map(|it| &it.seats);
+        Self {
+            fault_model: consensus_kind(genesis.consensus.kind).fault_model(),
+            sealers: genesis.sealers.iter().map(owner).collect(),
+            seats: seats
+                .map(|it| (Some(it.agency.clone()), it.weight.unsigned_abs()))
+                .collect(),
+            threshold: genesis.committee.as_ref().map_or(0, |it| it.threshold.unsigned_abs()),
+        }
+    }
+
+    /// Returns the shares that a chain would have after `requests` have taken effect.
+    fn after(state: &Governance, owners: &Owners, requests: &[ChangeRequest]) -> Self {
+        let mut roles = state.members().clone();
+        let mut seats = state.seats().clone();
+        let mut threshold = state.threshold();
+        for request in requests {
+            match request {
+                ChangeRequest::Role(node, role) => {
+                    roles.insert(*node, *role);
+                }
+                // A group that has no committee can never get one.
+                ChangeRequest::Weight(account, weight) if !seats.is_empty() => {
+                    seats.insert(*account, *weight);
+                }
+                ChangeRequest::Threshold(percent) => threshold = *percent,
+                _ => {}
+            }
+        }
+        roles.retain(|_, role| *role == Role::Sealer);
+        seats.retain(|_, weight| *weight > 0);
+        let seat = |(account, weight)| (owners.accounts.get(&account).cloned().flatten(), weight);
+        Self {
+            fault_model: state.fault_model(),
+            sealers: roles.keys().map(|id| owners.nodes.get(id).cloned().flatten()).collect(),
+            seats: seats.into_iter().map(seat).collect(),
+            threshold,
+        }
+    }
+
+    /// Determines what each agency can do to the group alone.
+    ///
+    /// The result is the worst case: all sealers and seats without a known owner are counted for each agency in turn,
+    /// and also for one stranger.
+    pub fn tolerance(&self) -> AgencyTolerance {
+        let mut shares: BTreeMap<Owner, Share> = BTreeMap::new();
+        for owner in &self.sealers {
+            shares.entry(owner.clone()).or_default().sealers += 1;
+        }
+        for (owner, weight) in &self.seats {
+            shares.entry(owner.clone()).or_default().weight += u64::from(*weight);
+        }
+        let majority = Majority::of(shares.values().map(|it| it.weight).sum(), self.threshold);
+        let unknown = shares.remove(&None);
+        let agencies = shares.len();
+        // With unknown owners, the group may have more agencies than it seems to.
+        let unavoidable = unknown.map_or_else(|| self.unavoidable(agencies), |_| vec![]);
+        let unknown = unknown.unwrap_or_default();
+        let has_committee = !self.seats.is_empty();
+        let alone = shares
+            .into_iter()
+            .chain([(None, Share::default())])
+            .map(|(agency, own)| {
+                let mut powers = sealer_powers(self.fault_model, own.sealers + unknown.sealers, self.sealers.len());
+                if has_committee {
+                    powers.extend(seat_powers(own.weight + unknown.weight, majority));
+                } else if agency.is_none() {
+                    powers.push(Power::DecideVote);
+                }
+                AgencyPowers { agency, powers }
+            });
+        let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+        AgencyTolerance {
+            agencies: number(agencies),
+            alone: alone.filter(|it| !it.powers.is_empty()).collect(),
+            unavoidable,
+            unknown_sealers: number(unknown.sealers),
+            unknown_seats: number(self.seats.iter().filter(|(owner, _)| owner.is_none()).count()),
+            has_committee,
+        }
+    }
+
+    /// Returns the powers that remain if each of the `agencies` has one sealer and one vote, and a simple majority
+    /// decides. No other distribution avoids them.
+    fn unavoidable(&self, agencies: usize) -> Vec<Power> {
+        let mut powers = sealer_powers(self.fault_model, 1, agencies);
+        // Every sealer can fork a Raft group, but enough agencies could have chosen another protocol.
+        powers.retain(|it| *it != Power::Fork || FaultModel::Byzantine.liars_tolerated(agencies) == 0);
+        if !self.seats.is_empty() {
+            powers.extend(seat_powers(1, Majority::of(agencies as u64, 50)));
+        }
+        powers
+    }
+}
+
+/// Returns the powers of an agency that runs `own` of a group's `all` sealers.
+fn sealer_powers(fault_model: FaultModel, own: usize, all: usize) -> Vec<Power> {
+    let rules = [
+        (Power::Stop, own > fault_model.faults_tolerated(all)),
+        // Two quorums may overlap in more than f + 1 sealers. Nodes believe what f + 1 sealers say about heights and
+        // rounds, though, so no guarantee holds beyond f.
+        (Power::Fork, own > fault_model.liars_tolerated(all)),
+        (Power::MakeBlocks, own >= fault_model.quorum(all)),
+    ];
+    rules
+        .into_iter()
+        .filter_map(|(power, holds)| holds.then_some(power))
+        .collect()
+}
+
+/// Returns the powers of an agency whose votes have this `weight`.
+fn seat_powers(weight: u64, majority: Majority) -> impl Iterator<Item = Power> {
+    let decides = (weight >= majority.needed).then_some(Power::DecideVote);
+    let blocks = (majority.all.saturating_sub(weight) < majority.needed).then_some(Power::BlockVote);
+    decides.into_iter().chain(blocks)
+}
+
+/// Returns the powers that deserve a warning: those that the group could avoid and that `accepted` does not list.
+pub fn unaccepted(tolerance: &AgencyTolerance, accepted: &[AgencyPowers]) -> Vec<AgencyPowers> {
+    let mut found = difference(&tolerance.alone, accepted);
+    for entry in &mut found {
+        entry.powers.retain(|power| !tolerance.unavoidable.contains(power));
+    }
+    found.retain(|it| !it.powers.is_empty());
+    found
+}
+
+/// Returns the powers in `all` that `except` does not list for the same agency.
+fn difference(all: &[AgencyPowers], except: &[AgencyPowers]) -> Vec<AgencyPowers> {
+    let listed = except
+        .iter()
+        .flat_map(|it| it.powers.iter().map(|power| (&it.agency, *power)));
+    let listed: BTreeSet<_> = listed.collect();
+    let rest = all.iter().map(|entry| {
+        let mut rest = entry.clone();
+        rest.powers.retain(|power| !listed.contains(&(&entry.agency, *power)));
+        rest
+    });
+    rest.filter(|it| !it.powers.is_empty()).collect()
+}
+
+/// A group's tolerance before (`now`) and after (`then`) a vote. `Display` describes the difference and the result.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct ToleranceChange {
+    pub now: AgencyTolerance,
+    pub then: AgencyTolerance,
+}
+
+impl ToleranceChange {
+    /// Returns the change that `requests` cause together, or `None` if they leave the sealers, the seats and the
+    /// threshold as they are. Role changes that have passed and are being applied count as done, because they come first.
+    pub fn of(chain: &ChainView, owners: &Owners, requests: &[ChangeRequest]) -> Option<Self> {
+        let state = &chain.governance;
+        let passed = state.pending(chain.now).into_iter().filter(|it| !it.is_deferred);
+        let passed: Vec<_> = passed.map(|it| ChangeRequest::Role(it.node, it.to)).collect();
+        let now = Shares::after(state, owners, &passed);
+        let then = Shares::after(state, owners, &[&passed, requests].concat());
+        (now != then).then(|| Self {
+            now: now.tolerance(),
+            then: then.tolerance(),
+        })
+    }
+
+    /// Returns the powers that agencies have only after the change.
+    pub fn gained(&self) -> Vec<AgencyPowers> {
+        difference(&self.then.alone, &self.now.alone)
+    }
+
+    /// Returns the powers that agencies have only before the change.
+    pub fn lost(&self) -> Vec<AgencyPowers> {
+        difference(&self.now.alone, &self.then.alone)
+    }
+
+    /// Returns the powers that agencies have both before and after the change.
+    pub fn kept(&self) -> Vec<AgencyPowers> {
+        difference(&self.then.alone, &self.gained())
+    }
+}
+
+impl std::fmt::Display for ToleranceChange {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let mut clauses = text::clauses(&self.gained(), "will be able to");
+        clauses.extend(text::clauses(&self.lost(), "will no longer be able to"));
+        clauses.extend(text::clauses(&self.kept(), "can still"));
+        if self.then.alone.is_empty() {
+            clauses.push(format!("afterwards {}", text::NOBODY));
+        }
+        clauses.extend(caveats(&self.then));
+        f.write_str(&clauses.join("; "))
+    }
+}
