@@ -567,6 +567,43 @@ spec:
                   agencies.
                 nullable: true
                 properties:
+                  acceptedPowers:
+                    description: |-
+                      What single agencies may be able to do to the group without a warning from `doctor`, in the format of
+                      `status.tolerance.alone`. `doctor` warns again when an agency gains a power that is not listed for it.
+                    items:
+                      description: An agency, and what it can do to a group alone.
+                      properties:
+                        agency:
+                          description: |-
+                            The name of the Agency in this namespace. An entry without a name stands for somebody who has no manifest here:
+                            the owner of the unknown sealers and seats, or any account if the group has no committee.
+                          maxLength: 40
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        powers:
+                          description: |-
+                            What the agency can do alone: `Stop` the group, `Fork` its ledger, make blocks (`MakeBlocks`), pass a change
+                            (`DecideVote`) or prevent one (`BlockVote`).
+                          items:
+                            description: Something that one agency can do to a group without the help of any other.
+                            enum:
+                            - Stop
+                            - Fork
+                            - MakeBlocks
+                            - DecideVote
+                            - BlockVote
+                            type: string
+                          maxItems: 5
+                          minItems: 1
+                          type: array
+                      required:
+                      - powers
+                      type: object
+                    maxItems: 256
+                    type: array
                   checkpoint:
                     description: |-
                       A trusted block that every node's ledger must contain, given as the contents of a `group.N.checkpoint` file. It
@@ -1022,6 +1059,87 @@ spec:
                   type: string
                 maxItems: 256
                 type: array
+              tolerance:
+                description: |-
+                  Which agencies can alone stop the group, fork it, make its blocks, decide a vote or block one. Absent until a
+                  node of this namespace has reported the state of the chain.
+                nullable: true
+                properties:
+                  agencies:
+                    description: The number of known agencies that have a sealer or a committee seat.
+                    format: int32
+                    type: integer
+                  alone:
+                    description: |-
+                      The agencies that can do something to the group alone. Unknown sealers and seats count for every entry, because
+                      they could belong to anybody.
+                    items:
+                      description: An agency, and what it can do to a group alone.
+                      properties:
+                        agency:
+                          description: |-
+                            The name of the Agency in this namespace. An entry without a name stands for somebody who has no manifest here:
+                            the owner of the unknown sealers and seats, or any account if the group has no committee.
+                          maxLength: 40
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        powers:
+                          description: |-
+                            What the agency can do alone: `Stop` the group, `Fork` its ledger, make blocks (`MakeBlocks`), pass a change
+                            (`DecideVote`) or prevent one (`BlockVote`).
+                          items:
+                            description: Something that one agency can do to a group without the help of any other.
+                            enum:
+                            - Stop
+                            - Fork
+                            - MakeBlocks
+                            - DecideVote
+                            - BlockVote
+                            type: string
+                          maxItems: 5
+                          minItems: 1
+                          type: array
+                      required:
+                      - powers
+                      type: object
+                    maxItems: 1281
+                    type: array
+                  hasCommittee:
+                    description: Whether the group has a committee. Without one, any account decides a vote.
+                    type: boolean
+                  unavoidable:
+                    description: >-
+                      The powers that some agency must have, because the group has so few agencies.
+                      `doctor` does not warn about them.
+                    items:
+                      description: Something that one agency can do to a group without the help of any other.
+                      enum:
+                      - Stop
+                      - Fork
+                      - MakeBlocks
+                      - DecideVote
+                      - BlockVote
+                      type: string
+                    maxItems: 5
+                    type: array
+                  unknownSealers:
+                    description: The number of sealers whose agency is not known in this namespace.
+                    format: int32
+                    type: integer
+                  unknownSeats:
+                    description: The number of committee seats whose agency is not known in this namespace.
+                    format: int32
+                    type: integer
+                required:
+                - agencies
+                - alone
+                - hasCommittee
+                - unavoidable
+                - unknownSealers
+                - unknownSeats
+                type: object
               votedOut:
                 description: |-
                   The Nodes managed in this namespace that the group has removed although `spec.agreed.members` does not give them
