@@ -80,6 +80,14 @@ impl Page {
         Ok(blocks)
     }
 
+    /// Returns the lines of the page's tables, without the rule below each heading.
+    pub fn table_rows(&self) -> Vec<&str> {
+        let lines = self.lines.iter().map(String::as_str);
+        lines
+            .filter(|line| line.starts_with('|') && !line.starts_with("| ---"))
+            .collect()
+    }
+
     /// All commands of the page, for one shell.
     pub fn commands(&self) -> anyhow::Result<String> {
         Ok(self.blocks("sh")?.concat())

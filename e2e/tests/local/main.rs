@@ -33,6 +33,7 @@ mod lists;
 mod load;
 mod membership;
 mod permissions;
+mod positions;
 mod privacy;
 mod protocols;
 mod readme;

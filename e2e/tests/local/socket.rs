@@ -1,19 +1,27 @@
-//! JSON-RPC over WebSocket, without credentials.
+//! JSON-RPC over WebSocket.
 
 use althing_e2e::PATIENCE;
 use futures::{SinkExt, StreamExt};
 use serde_json::{Value, json};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-pub(crate) struct Socket(WebSocketStream<TcpStream>);
+pub(crate) struct Socket<S = TcpStream>(WebSocketStream<S>);
 
 impl Socket {
-    /// `url` is that of [`althing_e2e::Member::web_socket`].
+    /// Connects without credentials. `url` is that of [`althing_e2e::Member::web_socket`].
     pub(crate) async fn open(url: &str) -> Self {
         let address = url.split('/').nth(2).unwrap();
         let stream = TcpStream::connect(address).await.unwrap();
+        Self::over(stream, url).await
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Socket<S> {
+    /// Performs the WebSocket handshake over an open stream.
+    pub(crate) async fn over(stream: S, url: &str) -> Self {
         Self(client_async(url, stream).await.unwrap().0)
     }
 

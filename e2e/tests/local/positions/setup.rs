@@ -1,0 +1,91 @@
+//! Founds a group of five agencies, votes the fifth out, and restarts the nodes with TLS on their RPC ports.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use althing_e2e::{Consortium, Member, PATIENCE, Page, run, until};
+use tokio::net::TcpStream;
+use tokio::process::Child;
+
+pub(super) const FOUNDERS: [&str; 5] = ["agency-a", "agency-b", "agency-c", "agency-d", "agency-e"];
+
+const MANIFESTS: &str = include_str!("consortium.yaml");
+
+/// The manifests of one founder. Its node admits the certificates of all agencies on the channel, so that the group's
+/// rules are tested there, and not only the TLS handshake.
+const FOUNDER: &str = r#"apiVersion: althing.dev/v1alpha1
+kind: Agency
+metadata: {name: NAME}
+spec: {consortium: trade}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Node
+metadata: {name: NAME-0}
+spec: {agency: NAME, settings: {network_security.check_cert_issuer: "false"}}
+"#;
+
+/// The TLS settings that the operator gives an RPC port on Kubernetes.
+const TLS: &str = "[rpc]
+tls_cert=conf/node.crt
+tls_key=conf/node.key
+tls_client_ca=conf/ca.crt
+tls_client_auth=optional
+";
+
+/// Writes the manifests into `folder`, and starts them.
+pub(super) async fn found(folder: &Path) -> Consortium {
+    fs::write(folder.join("consortium.yaml"), MANIFESTS).unwrap();
+    for agency in FOUNDERS {
+        fs::write(folder.join(format!("{agency}.yaml")), FOUNDER.replace("NAME", agency)).unwrap();
+    }
+    Consortium::start_folder(folder).await.unwrap()
+}
+
+/// Removes agency-e as the documentation says, and stops all nodes. The operator takes the group's files from its node
+/// `leaving`. They are put back, because a hostile agency would keep them.
+pub(super) async fn vote_out(consortium: &Consortium, leaving: &Member) {
+    let kept: [(String, PathBuf); 2] = ["conf/group.1.genesis", "conf/group.1.ini"].map(|name| {
+        let file = leaving.folder.join(name);
+        (fs::read_to_string(&file).unwrap(), file)
+    });
+
+    let page = Page::read("operations/changes.md").unwrap();
+    let agreed = page.section("## Remove an agency").unwrap().blocks("yaml").unwrap();
+    let manifests = format!("{MANIFESTS}{}", agreed[0]);
+    fs::write(consortium.manifests().join("consortium.yaml"), manifests).unwrap();
+    consortium.up().await.unwrap();
+
+    let approvals = althing(consortium, &["approvals"]).await;
+    let (_, command) = approvals.split_once("althing vote ").expect(&approvals);
+    let id = command.split_whitespace().next().unwrap();
+    for agency in &FOUNDERS[..3] {
+        althing(consortium, &["vote", id, "--as", agency]).await;
+    }
+
+    consortium.down().await.unwrap();
+    for (text, file) in kept {
+        fs::write(file, text).unwrap();
+    }
+}
+
+async fn althing(consortium: &Consortium, arguments: &[&str]) -> String {
+    run(consortium.althing().unwrap().args(arguments), PATIENCE)
+        .await
+        .unwrap()
+}
+
+/// Starts a stopped node with TLS on its RPC port, and waits until it listens. The rest of its configuration is the
+/// operator's.
+pub(super) async fn start_with_tls(node: &mut Member) -> Child {
+    let file = node.folder.join("config.ini");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("[rpc]\n", TLS)).unwrap();
+    let process = node.start_as_it_is().unwrap();
+    node.pid = process.id().unwrap();
+    for port in [node.rpc_port, node.channel_port] {
+        let listens = || async move { TcpStream::connect(("127.0.0.1", port)).await.is_ok() };
+        until(&format!("port {port} of {}", node.name), PATIENCE, listens)
+            .await
+            .unwrap();
+    }
+    process
+}
