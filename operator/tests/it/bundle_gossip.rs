@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use alloy_primitives::B512;
 use althing_crds::v1alpha1::FactSource;
-use althing_operator::bundle_gossip::{BUNDLE_BYTES_MAX, Record, SignedBundle, manifests_of};
+use althing_operator::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::AgencyName;
-use althing_operator::pki::signature;
-use althing_operator::plan::{FileRef, Identity, NamespacePlan};
+use althing_operator::pki::{self, IssuerMaterial, Profile, inspect, signature};
+use althing_operator::plan::{CertificateOrder, FileRef, Identity, IssueReason, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::{Checkpoint, CheckpointFile};
 use jiff::{SignedDuration, Timestamp};
@@ -282,6 +282,77 @@ fn renewed_agency_certificate_needs_no_manifest() {
     let renewed = b.status("Agency/b").facts;
     assert!(renewed.certificate != first && renewed.source == Some(FactSource::Peers));
     assert_eq!(renewed.certificate, a.status("Agency/b").facts.certificate);
+}
+
+/// The serial number of the certificates that [`offer_renewal`] issues.
+const OFFERED_SERIAL: [u8; 16] = [0x55; 16];
+
+/// Lets the registrar gossip a renewal of B's certificate, after `alter` has changed it. Returns that certificate.
+fn offer_renewal(a: &mut Home, b: &mut Home, alter: fn(&mut CertificateOrder)) -> String {
+    let present = inspect::first(&b.status("Agency/b").facts.certificate.unwrap()).unwrap();
+    let root = a.status("Consortium/trade").facts.trusted.remove(0);
+    let mut bundle = a.bundle("a");
+    let (issuer, key) = a
+        .edge
+        .keys
+        .iter()
+        .find(|(owner, _)| matches!(owner, Identity::ChainCa(_)))
+        .unwrap();
+    let name = AgencyName::new("b").unwrap();
+    let mut order = CertificateOrder {
+        subject: Identity::AgencyCa(name.clone()),
+        issuer: issuer.clone(),
+        profile: Profile {
+            role: pki::Role::Agency,
+            organization: present.organization.clone(),
+            governance_account: present.governance_account,
+        },
+        common_name: present.common_name.clone(),
+        not_before: now(),
+        not_after: present.not_after,
+        dns_names: vec![],
+        request: None,
+        reason: IssueReason::Renewal,
+    };
+    alter(&mut order);
+    let issuer = IssuerMaterial {
+        key,
+        certificate: Some(&root),
+    };
+    let mut entropy = |bytes: &mut [u8]| bytes.copy_from_slice(&OFFERED_SERIAL);
+    let offered = pki::issue(&order, &present.key().unwrap(), &issuer, &mut entropy).unwrap();
+    let mut contents: Contents = serde_json::from_str(&bundle.body).unwrap();
+    contents.issued.insert(name, offered.clone());
+    bundle.body = serde_json::to_string(&contents).unwrap();
+    bundle.sequence += 1;
+    b.hear(a.signed("a", bundle));
+    offered
+}
+
+#[test]
+fn registrar_cannot_disconnect_an_agency_with_a_renewal() {
+    let is_refused = |reason: &str, revoked: &[String], alter| {
+        let (mut a, mut b) = acquainted();
+        let consortium = b.documents.iter_mut().find(|it| it["kind"] == "Consortium").unwrap();
+        consortium["spec"]["revocations"] = json!({"sequence": 1, "serials": revoked});
+        let offered = offer_renewal(&mut a, &mut b, alter);
+        let status = b.status("Agency/b");
+        status.notes().is_some_and(|it| it.contains(reason)) && status.facts.certificate != Some(offered)
+    };
+    assert!(is_refused("expires earlier", &[], |order| order.not_after =
+        now() + SignedDuration::from_secs(60)));
+    assert!(is_refused("differs", &[], |order| order.profile.organization = "other".to_owned()));
+    assert!(is_refused("differs", &[], |order| order.dns_names =
+        vec!["extra.example".to_owned()]));
+    assert!(is_refused(
+        "is revoked",
+        &[alloy_primitives::hex::encode(OFFERED_SERIAL)],
+        |_| {}
+    ));
+
+    let (mut a, mut b) = acquainted();
+    let harmless = offer_renewal(&mut a, &mut b, |_| {});
+    assert_eq!(b.status("Agency/b").facts.certificate, Some(harmless));
 }
 
 #[test]

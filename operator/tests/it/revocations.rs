@@ -1,7 +1,9 @@
 //! Revoked nodes are disconnected, but a sealer only after a vote has removed it (spec/governance.md 4).
 
 use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::plan::{FileContent, FileRef, NamespacePlan};
+use althing_operator::name::AgencyName;
+use althing_operator::pki::inspect;
+use althing_operator::plan::{FileContent, FileRef, Identity, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
 use serde_json::{Value, json};
@@ -113,6 +115,22 @@ fn revoked_sealer_stays_connected_until_voted_out() {
 }
 
 #[test]
+fn revoked_agency_certificate_does_not_disconnect_its_sealers() {
+    let mut fixture = Fixture::new();
+    let statuses = fixture.converge().statuses;
+    let agency = statuses
+        .iter()
+        .find(|it| it.object.to_string() == "Agency/agency-a")
+        .unwrap();
+    let serial = inspect::first(agency.facts.certificate.as_ref().unwrap())
+        .unwrap()
+        .serial;
+    let plan = fixture.revoke(json!({"sequence": 1, "serials": [serial]}));
+    assert_eq!(fixture.blacklist("node-3"), "");
+    assert_eq!(reported(&plan).1, Reason::RevocationWaits);
+}
+
+#[test]
 fn node_stays_blocked_when_no_chain_is_reported() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
@@ -166,6 +184,14 @@ fn a_revoked_agency_covers_its_nodes_once_none_of_them_seals() {
     assert!(!why.contains("agency-d"), "it seals nowhere: {why}");
     let list = fixture.blacklist("node-0");
     assert!(list.contains(&d) && !list.contains(&b), "{list}");
+    // In the SM edition, the agency's clients have an authority of their own.
+    let agency = AgencyName::new("agency-d").unwrap();
+    if let Some(authority) = fixture.edge.observed.identities.get(&Identity::ClientAuthority(agency)) {
+        let key = inspect::first(authority.certificate.as_ref().unwrap())
+            .unwrap()
+            .key_hash;
+        assert!(list.contains(&key.to_string()), "{list}");
+    }
 }
 
 #[test]

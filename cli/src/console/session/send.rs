@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::ChangeRequest;
-use althing_operator::governance::{ChainView, Effect, UnverifiedKey, rpc};
 use althing_operator::governance::tolerance::{Owners, ToleranceChange};
+use althing_operator::governance::{ChainView, Effect, UnverifiedKey, rpc};
 use althing_operator::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow};

@@ -226,6 +226,19 @@ mod tests {
     }
 
     #[test]
+    fn sealer_that_votes_as_soon_as_it_is_free_counts_as_ready() {
+        let mut fixture = Fixture::new(4, FaultModel::Byzantine);
+        fixture.hears(&[2, 3], NEW);
+        assert_eq!(fixture.hears(&[2], READY), None);
+        assert_eq!(
+            fixture.hears(&[4], VOTING),
+            None,
+            "node 4 may have voted before this node lost its votes"
+        );
+        assert_eq!(fixture.hears(&[3], VOTING), Some(true));
+    }
+
+    #[test]
     fn raft_group_is_new_only_if_all_other_sealers_say_so() {
         let mut fixture = Fixture::new(5, FaultModel::Crash);
         assert_eq!(fixture.hears(&[2, 4, 5], NEW), None);
