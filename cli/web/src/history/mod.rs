@@ -218,3 +218,33 @@ fn withdrawn(cx: &Context, subject: &str) -> Markup {
     };
     html! { @if let Some(text) = text { (text) } @else { code { (subject) } } }
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::name::AgencyName;
+    use althing_types::Address;
+
+    use super::*;
+    use crate::network::tests::consortium;
+
+    #[test]
+    fn withdrawn_vote_names_the_agency_and_is_translated() {
+        let account = Address::repeat_byte(0x77);
+        let mut status = consortium(3);
+        status
+            .index
+            .accounts
+            .insert(AgencyName::new("bank-z".to_owned()).unwrap(), account);
+        let mut cx = Context::of(status, "/history");
+        cx.language = words::Language::Chinese;
+        for subject in [
+            format!("access manager/{:#x}/{account:#x}", Address::ZERO),
+            format!("access writer/goods/{account:#x}"),
+            format!("operator {account:#x}"),
+            format!("account {account:#x}"),
+        ] {
+            let html = withdrawn(&cx, &subject).0;
+            assert!(html.contains("bank-z") && !html.is_ascii(), "{html}");
+        }
+    }
+}

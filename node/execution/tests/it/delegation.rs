@@ -359,6 +359,25 @@ fn delegated_account_has_no_manager_and_no_write_list() {
 }
 
 #[test]
+fn destroyed_contract_leaves_no_write_list() {
+    // Creates a contract, passes the input to 0x1005, and calls the new contract, which destroys itself.
+    let batch = [
+        &hex!("6b")[..],
+        &init_code(DESTROYER)[..],
+        &hex!("5f52 600c60145ff0 365f5f37 5f5f365f5f6110055af150 5f5f5f5f5f855af1")[..],
+    ];
+    let (mut chain, _) = delegated(&batch.concat());
+    // The delegation and the transaction each use a nonce.
+    let contract = created_by(owner(), 2);
+    assert_eq!(
+        chain.call(owner(), owner(), grant_write(contract, owner())).0,
+        status::OK
+    );
+    assert_eq!(chain.state.account(&contract).unwrap(), None);
+    assert_eq!(chain.slots(PERMISSION), 0);
+}
+
+#[test]
 fn delegation_lends_neither_a_write_right_nor_a_seat() {
     let (mut chain, store) = delegated(STORE);
     chain.code(7, PERMISSION, grant_write(store, owner()));

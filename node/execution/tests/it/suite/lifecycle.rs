@@ -6,7 +6,7 @@ use althing_execution::{LIFE_CYCLE, PERMISSION, status};
 use althing_governance::{AccessRule, Subject, abi};
 use althing_types::Address;
 
-use super::permission::grant_write;
+use super::permission::{grant_write, revoke_write};
 use super::support::*;
 use super::system::Chain;
 
@@ -203,6 +203,23 @@ fn committee_takes_a_contract_from_a_manager_that_resists() {
     );
     assert_eq!(chain.managers(contract), (0, vec![sender(7)]));
     assert_eq!(chain.slots(LIFE_CYCLE), 1, "no contract is counted as frozen");
+}
+
+#[test]
+fn new_manager_replaces_a_stolen_writer_before_the_unfreeze() {
+    let mut chain = Chain::new();
+    let thief = sender(7);
+    let contract = chain.deploy(thief, STORE);
+    assert_eq!(chain.code(7, PERMISSION, grant_write(contract, thief)), 1);
+    for input in [freeze(contract), grant(contract, sender(8)), revoke(contract, thief)] {
+        chain.agree(LIFE_CYCLE, &input);
+    }
+    assert_eq!(chain.code(8, PERMISSION, grant_write(contract, sender(8))), 1);
+    assert_eq!(chain.code(8, PERMISSION, revoke_write(contract, thief)), 1);
+    assert_eq!(chain.code(7, PERMISSION, grant_write(contract, thief)), -50_000);
+    chain.agree(LIFE_CYCLE, &unfreeze(contract));
+    assert_eq!(chain.call(thief, contract, words(&[1, 2])).0, status::PERMISSION_DENIED);
+    assert_eq!(chain.call(sender(8), contract, words(&[1, 2])).0, status::OK);
 }
 
 fn first_vote(chain: &Chain, rule: &AccessRule) -> Vec<u8> {

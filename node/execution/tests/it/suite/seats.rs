@@ -12,8 +12,8 @@ use althing_governance::{LeaseRequest, Subject, abi};
 use althing_types::{Address, B256};
 
 use super::genesis::genesis;
-use super::lifecycle::{freeze, grant, unfreeze};
-use super::permission::{grant_write, insert};
+use super::lifecycle::{freeze, grant, revoke, unfreeze};
+use super::permission::{grant_write, insert, revoke_write};
 use super::support::*;
 use super::system::{BLOCK, Chain, GENESIS, NOW, key, node, observer};
 
@@ -114,6 +114,25 @@ fn seat_acts_directly_and_never_through_a_contract() {
     .concat();
     let (_, output, _) = chain.call(sender(1), relay, advance);
     assert_eq!(<(I256, String)>::abi_decode_params(&output).unwrap().1, "NoSeat");
+}
+
+#[test]
+fn manager_acts_through_the_managed_contract_and_no_other() {
+    let mut chain = Chain::new();
+    let [foreign, contract] = [RELAY, RELAY].map(|code| chain.deploy(sender(7), code));
+    for (to, input, refusal) in [
+        (LIFE_CYCLE, grant(contract, sender(4)), -51_905),
+        (LIFE_CYCLE, revoke(contract, sender(4)), -51_905),
+        (PERMISSION, grant_write(contract, sender(7)), -50_000),
+        (PERMISSION, revoke_write(contract, sender(7)), -50_000),
+        (LIFE_CYCLE, freeze(contract), -51_905),
+    ] {
+        assert_eq!(code(&mut chain, 7, Some(foreign), to, &input), refusal);
+        // The foreign contract gains nothing by a detour through the managed one.
+        let detour = [&to.into_word()[..], &input[..]].concat();
+        assert_eq!(code(&mut chain, 7, Some(foreign), contract, &detour), refusal);
+        assert_eq!(code(&mut chain, 7, Some(contract), to, &input), 1);
+    }
 }
 
 #[test]
