@@ -149,3 +149,9 @@ fn voters_see_which_agency_gets_a_permission() {
         assert!(listing(&seen).contains("althing vote"));
     }
 }
+
+#[test]
+fn change_of_a_role_names_the_agency_of_the_node() {
+    let text = listing(&proposed(PARTNER, ChangeRequest::Role(id("b"), Role::Observer)));
+    assert!(text.contains("b of agency-a: Sealer → Observer"), "{text}");
+}

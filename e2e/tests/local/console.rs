@@ -328,6 +328,22 @@ async fn agencies_change_who_takes_part_by_votes_from_the_console() {
         scene.json_as(agency, "updateThreshold 70").await;
     }
     assert_eq!(scene.json("queryThreshold").await["threshold"], 70);
+
+    // A seat for an account that no manifest names needs an explicit option.
+    let person = format!("0x{}", "11".repeat(20));
+    let grant = format!("grantCommitteeMember {person}");
+    let refused = scene.told("agency-a", &grant).await;
+    assert!(
+        refused.code == Some(1) && refused.out.contains("unverified key"),
+        "{}",
+        refused.out
+    );
+    let votes = scene.json(&format!("queryVotesOfMember {person}")).await;
+    assert!(votes["grant"].as_array().is_none_or(Vec::is_empty), "{votes}");
+    let allowed = scene
+        .run(&["--as", "agency-a", "--allow-unverified-seat", &grant], "")
+        .await;
+    assert!(allowed.out.contains("vote recorded"), "{}", allowed.err);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use alloy_primitives::B512;
 use althing_crds::v1alpha1::FactSource;
 use althing_operator::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
+use althing_operator::controller::attestation::Statement;
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::{self, IssuerMaterial, Profile, inspect, signature};
@@ -402,6 +403,35 @@ fn bundle_with_a_node_of_another_agency_is_refused() {
     let status = a.status("Agency/b");
     assert!(
         status.notes().is_some_and(|it| it.contains("b for Node/a-1")),
+        "{status:?}"
+    );
+}
+
+#[test]
+fn account_is_pinned_when_only_the_certificate_names_it() {
+    let (mut a, mut b) = acquainted();
+    let name = AgencyName::new("a").unwrap();
+    let of_a = b.documents.iter_mut().find(|it| it["metadata"]["name"] == "a").unwrap();
+    let external = &mut of_a["spec"]["external"];
+    external.as_object_mut().unwrap().remove("governanceAccount");
+    let typed = serde_json::from_value(external.clone()).unwrap();
+    let message = Statement::agency("a", "trade", &typed).unsigned(50).message;
+    let signed = signature::sign(&a.edge.keys[&Identity::AgencyCa(name.clone())], &message).unwrap();
+    external["attestation"] = json!({"sequence": 50, "signature": alloy_primitives::hex::encode(signed)});
+
+    let mut bundle = a.bundle("a");
+    let mut body: Value = serde_json::from_str(&bundle.body).unwrap();
+    body["facts"]["governanceAccount"] = json!(format!("0x{:040}", 7));
+    body["facts"]["attestation"]["sequence"] = json!(51);
+    bundle.body = body.to_string();
+    let mut record = Record::read(&a.edge.observed.bundles["a"]).unwrap();
+    record.bundle = Some(a.signed("a", bundle));
+    b.edge.observed.bundles.insert(name, record.to_text());
+    let status = b.status("Agency/a");
+    assert!(
+        status
+            .notes()
+            .is_some_and(|it| it.contains("another governance account")),
         "{status:?}"
     );
 }

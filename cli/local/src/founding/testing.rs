@@ -104,7 +104,8 @@ impl Company {
         }
         let line = Line::try_parse_from(shlex::split(&line).unwrap())?;
         let backend: Arc<dyn Backend> = self.backend.clone();
-        Box::pin(carry_out(&backend, &line.command)).await?;
+        let report = Box::pin(carry_out(&backend, &line.command)).await?;
+        fs::write(self.path("report"), serde_json::to_string(&report)?)?;
         Ok(fs::read_to_string(self.path("out")).unwrap_or_default())
     }
 

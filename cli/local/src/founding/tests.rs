@@ -3,6 +3,8 @@
 use std::fs;
 
 use althing_cli::backend::Backend as _;
+use althing_cli::bundle::ImportArgs;
+use althing_cli::bundle::import::plan_import;
 use althing_cli::founding::letter::Letter;
 use althing_cli::phrase::Phrase;
 use althing_cli::yaml_text::to_yaml;
@@ -132,6 +134,58 @@ async fn applicant_authenticates_the_chain_certificate() {
         .b
         .refuses(&format!("accept FILE {}", a.phrase()), &welcome, "forged")
         .await;
+}
+
+#[tokio::test]
+async fn phrase_covers_an_account_that_only_the_certificate_or_request_names() {
+    let it = Founding::new("").await;
+    let phrase = |agency: &Value| Phrase::of("any", &serde_json::from_value(agency.clone()).unwrap(), &[]).unwrap();
+    for letter in [&it.invitation, &it.application] {
+        let mut agency = objects(letter)[0].clone();
+        let stated = phrase(&agency);
+        agency["spec"]["external"]["governanceAccount"] = Value::Null;
+        assert_eq!(phrase(&agency), stated);
+    }
+}
+
+#[tokio::test]
+async fn import_accepts_the_founding_phrase_of_the_registrar() {
+    let it = Founding::new("").await;
+    let mut known = it.b.backend.applied().await.unwrap();
+    known.agencies.remove("agency-a");
+    let file = it.b.path("bundle.yaml");
+    fs::write(&file, to_yaml(&objects(&it.invitation)[0]).unwrap()).unwrap();
+    for (speaker, is_accepted) in [(&it.a, true), (&it.b, false)] {
+        let args = ImportArgs {
+            file: file.clone(),
+            joins: vec![],
+            phrases: vec![speaker.read("git/phrase.txt").parse().unwrap()],
+        };
+        assert_eq!(plan_import(&known, &args).unwrap().is_accepted(), is_accepted);
+    }
+}
+
+#[tokio::test]
+async fn join_shows_who_benefits_from_the_founding_genesis() {
+    let (_, invitation) = registrar("").await;
+    let deployer = format!("account/0x{}", "11".repeat(20));
+    let funded = format!("0x{}", "22".repeat(20));
+    let unfair = forged(&invitation, |it| {
+        let genesis = &mut it["terms"]["spec"]["genesis"];
+        genesis["committee"]["seats"][0]["weight"] = json!(9);
+        genesis["permissions"] = json!({"read": ["everybody"], "send": ["everybody"], "deploy": [deployer]});
+        genesis["accounts"] = json!([{"address": funded, "balance": "1000"}]);
+    });
+    let (b, _) = applicant(&unfair, "").await;
+    let report = b.read("report");
+    for words in [
+        "agency-a with weight 9",
+        "decide a vote",
+        deployer.as_str(),
+        funded.as_str(),
+    ] {
+        assert!(report.contains(words), "{words}: {report}");
+    }
 }
 
 #[tokio::test]

@@ -43,3 +43,12 @@ fn permission_for_a_partner_shows_its_name_and_can_be_approved() {
     let html = card::card(&cx, &open, true).0;
     assert!(html.contains("It is given to agency/bank-b."), "{html}");
 }
+
+#[test]
+fn change_of_a_role_names_the_agency_of_the_node() {
+    let node = observation(3).index.nodes["node-001"];
+    let cx = approving(ChangeRequest::Role(node, althing_governance::Role::Observer));
+    let open = Open::of(&cx, &cx.status.approvals[0]).unwrap();
+    let html = card::card(&cx, &open, true).0;
+    assert!(html.contains("node-001 belongs to bank-00."), "{html}");
+}

@@ -157,3 +157,12 @@ fn votes_are_not_known_when_the_manifests_cannot_be_read() {
         assert!(html.contains("may wait for your vote") && !html.contains("declared twice"));
     }
 }
+
+#[test]
+fn group_page_names_silent_sealers() {
+    let mut status = consortium(12);
+    status.groups[0].silent = vec![status.index.nodes["node-001"]];
+    let cx = Context::of(status, "/network");
+    let html = super::group::page(&cx, &cx.status.groups[0]).body.0;
+    assert!(html.contains("Silent sealers"), "{html}");
+}
