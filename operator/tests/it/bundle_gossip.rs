@@ -91,6 +91,11 @@ impl Home {
         }
     }
 
+    fn set_revocations(&mut self, list: Value) {
+        let consortium = self.documents.iter_mut().find(|it| it["kind"] == "Consortium").unwrap();
+        consortium["spec"]["revocations"] = list;
+    }
+
     fn move_to(&mut self, address: &str) {
         self.put("Node", "b-0", json!({"agency": "b", "p2p": {"advertise": address}}));
     }
@@ -334,8 +339,8 @@ fn offer_renewal(a: &mut Home, b: &mut Home, alter: fn(&mut CertificateOrder)) -
 fn registrar_cannot_disconnect_an_agency_with_a_renewal() {
     let is_refused = |reason: &str, revoked: &[String], alter| {
         let (mut a, mut b) = acquainted();
-        let consortium = b.documents.iter_mut().find(|it| it["kind"] == "Consortium").unwrap();
-        consortium["spec"]["revocations"] = json!({"sequence": 1, "serials": revoked});
+        a.set_revocations(json!({"sequence": 1, "serials": revoked}));
+        b.set_revocations(json!(a.status("Consortium/trade").facts.revocations));
         let offered = offer_renewal(&mut a, &mut b, alter);
         let status = b.status("Agency/b");
         status.notes().is_some_and(|it| it.contains(reason)) && status.facts.certificate != Some(offered)
