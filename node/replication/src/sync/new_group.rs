@@ -31,7 +31,7 @@ pub(super) struct NewGroupCheck {
     /// The other sealers that have reported that they had never signed. A report still counts after its sealer signs,
     /// because those votes are later than the loss of this node's.
     never_signed: BTreeSet<NodeId>,
-    /// The other sealers that have reported that they had never signed and were free to vote.
+    /// Those of `never_signed` that have also reported being free to vote on the first block.
     ready: BTreeSet<NodeId>,
     /// The time since which a quorum has been connected without a block.
     waiting_since_ms: Option<u64>,
@@ -71,7 +71,9 @@ impl NewGroupCheck {
         let others = || local.sealers.as_slice().iter().filter(move |sealer| **sealer != own);
         let reporting = |holds: fn(&Status) -> bool| others().filter(move |it| statuses.get(it).is_some_and(holds));
         self.never_signed.extend(reporting(|it| !it.begun));
-        self.ready.extend(reporting(|it| !it.begun && it.abstains_through == 0));
+        // A sealer may vote before it announces that it is free to, so the two reports need not be in one status.
+        let free = reporting(|it| it.height == 0 && it.abstains_through == 0);
+        self.ready.extend(free.filter(|it| self.never_signed.contains(*it)));
         if self.never_signed.len() == others().count() {
             return Some(true);
         }
