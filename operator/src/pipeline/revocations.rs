@@ -13,6 +13,8 @@ use crate::controller::{Context, Outcome};
 use crate::genesis::GenesisDocument;
 use crate::name::{AgencyName, ConsortiumName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
+use crate::pki::inspect;
+use crate::plan::Identity;
 use crate::status::{ObjectRef, abridge_list};
 
 /// The enforced revocations of each consortium.
@@ -36,6 +38,8 @@ struct Sealer {
     agency: Option<(AgencyName, AgencyKeyHash)>,
     /// The serial number of the sealer's certificate, if known.
     serial: Option<String>,
+    /// The serial number of its agency's certificate, if known. Revoking that one also disconnects the sealer.
+    agency_serial: Option<String>,
     /// The groups in which the node is a sealer.
     groups: Vec<GroupName>,
 }
@@ -47,8 +51,32 @@ pub(crate) fn by_consortium(ctx: &Context<'_>, outcomes: &Outcomes) -> Revocatio
         .iter()
         .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
     chains
-        .map(|(name, chain)| (name.clone(), enforced(chain, &sealers(ctx, outcomes, name))))
+        .map(|(name, chain)| {
+            let mut enforced = enforced(chain, &sealers(ctx, outcomes, name));
+            add_client_authorities(ctx, &mut enforced.list);
+            (name.clone(), enforced)
+        })
         .collect()
+}
+
+/// Extends the revocation of a local agency to the separate authority that certifies its clients in the SM edition.
+fn add_client_authorities(ctx: &Context<'_>, list: &mut RevocationList) {
+    if list.agencies.is_empty() {
+        return;
+    }
+    let key_hash = |identity| {
+        Some(
+            inspect::first(ctx.identity(&identity)?.certificate.as_deref()?)
+                .ok()?
+                .key_hash,
+        )
+    };
+    for name in ctx.manifests.agencies.keys() {
+        if key_hash(Identity::AgencyCa(name.clone())).is_some_and(|key| list.agencies.contains(&key)) {
+            list.agencies
+                .extend(ctx.manifests.client_authority(name).and_then(key_hash));
+        }
+    }
 }
 
 fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedRevocations {
@@ -72,7 +100,8 @@ fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedR
         );
         enforced.list.agencies.clear();
     }
-    if let Some(sealer) = unknown(|sealer| sealer.serial.is_none()).filter(|_| !listed.serials.is_empty()) {
+    let lacks_serial = |sealer: &Sealer| sealer.serial.is_none() || sealer.agency_serial.is_none();
+    if let Some(sealer) = unknown(lacks_serial).filter(|_| !listed.serials.is_empty()) {
         enforced
             .waiting
             .extend(listed.serials.iter().map(|serial| unresolved(sealer, "serial", serial)));
@@ -88,7 +117,8 @@ fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedR
             enforced.list.agencies.remove(key);
             revoked.push(format!("agency {agency}"));
         }
-        if let Some(serial) = sealer.serial.as_ref().filter(|it| listed.serials.contains(*it)) {
+        let serials = sealer.serial.iter().chain(&sealer.agency_serial);
+        for serial in serials.filter(|it| listed.serials.contains(*it)) {
             enforced.list.serials.remove(serial);
             revoked.push(format!("serial {serial}"));
         }
@@ -171,6 +201,7 @@ fn sealer(outcomes: &Outcomes, id: NodeId) -> Sealer {
         name: known.map_or_else(|| format!("{}…", id.short()), |(name, _)| format!("Node {name}")),
         agency: agency.map(|agency| (agency.name.clone(), agency.certificate.facts.key_hash)),
         serial,
+        agency_serial: agency.map(|agency| agency.certificate.facts.serial.clone()),
         groups: vec![],
     }
 }

@@ -7,6 +7,9 @@ use althing_types::genesis::Cryptography;
 use althing_types::{Address, AgencyKeyHash, B256, NodeId};
 use jiff::Timestamp;
 use serde::Serialize;
+use x509_cert::der::asn1::OctetString;
+use x509_cert::der::{Decode as _, Encode as _};
+use x509_cert::spki::SubjectPublicKeyInfoRef;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, ParsedExtension};
 use x509_parser::pem::Pem;
@@ -15,6 +18,7 @@ use x509_parser::x509::X509Name;
 use super::profile::Role;
 use super::request::account_of;
 use super::signer::SECP256K1_INFO_HEAD;
+use super::x509::key_identifier;
 use crate::plan::{KeyKind, KeyPurpose, PublicKey};
 
 /// The maximum size of a PEM certificate file, in bytes.
@@ -207,8 +211,8 @@ pub(super) struct Authority {
     pub(super) facts: CertificateFacts,
     /// The authority's distinguished name, in DER.
     pub(super) subject: Vec<u8>,
-    /// The subject key identifier in the authority's certificate, if it has one.
-    pub(super) key_identifier: Option<Vec<u8>>,
+    /// The subject key identifier in the authority's certificate, or one derived from its key if it has none.
+    pub(super) key_identifier: OctetString,
 }
 
 /// Parses the first certificate in a PEM file, and extracts what is needed to issue certificates under it.
@@ -218,17 +222,29 @@ pub(super) fn authority(text: &str) -> Result<Authority, InspectError> {
         .first()
         .ok_or_else(|| InspectError::Malformed("no certificate".to_owned()))?;
     let certificate = parse(pem)?;
-    let key_identifier = certificate
+    let stated = certificate
         .iter_extensions()
         .find_map(|extension| match extension.parsed_extension() {
             ParsedExtension::SubjectKeyIdentifier(identifier) => Some(identifier.0.to_vec()),
             _ => None,
         });
+    let key_identifier = match stated {
+        Some(identifier) => OctetString::new(identifier),
+        None => SubjectPublicKeyInfoRef::from_der(certificate.public_key().raw).and_then(key_identifier),
+    };
     Ok(Authority {
         facts: facts(&certificate, &pem.contents),
         subject: certificate.subject().as_raw().to_vec(),
-        key_identifier,
+        key_identifier: key_identifier.map_err(|e| InspectError::Malformed(e.to_string()))?,
     })
+}
+
+/// Parses the first certificate in a PEM file. Returns `None` unless it is in canonical DER, which the parser of the
+/// other functions does not require.
+pub(super) fn strict(text: &str) -> Option<x509_cert::Certificate> {
+    let der = blocks(text).ok()?.into_iter().next()?.contents;
+    let certificate = x509_cert::Certificate::from_der(&der).ok()?;
+    (certificate.to_der().ok()? == der).then_some(certificate)
 }
 
 /// Returns the SHA-256 hash of a set of trusted certificates, as a node reports it to its peers. The DER encodings are

@@ -4,8 +4,8 @@
 use jiff::Timestamp;
 use x509_cert::SubjectPublicKeyInfo;
 use x509_cert::builder::{Builder, CertificateBuilder};
+use x509_cert::der::Decode;
 use x509_cert::der::asn1::OctetString;
-use x509_cert::der::{Decode, referenced::OwnedToRef};
 use x509_cert::name::Name;
 use x509_cert::serial_number::SerialNumber;
 use x509_cert::time::Validity;
@@ -13,7 +13,7 @@ use x509_cert::time::Validity;
 use super::inspect::{self, InspectError};
 use super::key::PrivateKey;
 use super::signer::{DerSignature, VerifyingKey};
-use super::x509::{CertificateContents, Contents, key_identifier, moment, name, to_pem};
+use super::x509::{CertificateContents, Contents, moment, name, to_pem};
 use crate::plan::{CertificateOrder, Identity, KeyKind, PublicKey};
 
 /// The length of a certificate's serial number, in bytes. RFC 5280 allows up to 20, and the top bit must be 0.
@@ -143,15 +143,7 @@ pub(super) fn issuer_identifiers(
     }
     let malformed = |e: x509_cert::der::Error| wrong(InspectError::Malformed(e.to_string()));
     let name = Name::from_der(&certificate.subject).map_err(malformed)?;
-    let identifier = match &certificate.key_identifier {
-        Some(identifier) => OctetString::new(identifier.as_slice()),
-        None => {
-            let own = VerifyingKey::of(&key.public()).and_then(|key| SubjectPublicKeyInfo::from_key(&key).ok());
-            let own = own.ok_or_else(|| IssueError::IssuerKey(issuer.clone()))?;
-            key_identifier(own.owned_to_ref())
-        }
-    };
-    Ok((name, identifier.map_err(malformed)?))
+    Ok((name, certificate.key_identifier))
 }
 
 fn validity(order: &CertificateOrder) -> Result<Validity, IssueError> {

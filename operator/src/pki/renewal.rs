@@ -2,8 +2,12 @@
 //! jitter is added so that a consortium's certificates are not all renewed at once. Renewal keeps the key.
 
 use jiff::{SignedDuration, Timestamp};
+use x509_cert::TbsCertificate;
+use x509_cert::der::oid::AssociatedOid as _;
+use x509_cert::ext::Extension;
+use x509_cert::ext::pkix::AuthorityKeyIdentifier;
 
-use super::inspect::CertificateFacts;
+use super::inspect::{self, CertificateFacts};
 
 /// The divisor that bounds the renewal jitter: at most 1/24 of the certificate's lifetime.
 const JITTER_PART: i64 = 24;
@@ -35,4 +39,40 @@ pub fn seed(facts: &CertificateFacts) -> u64 {
 /// Returns whether the certificate is due for renewal at `now`.
 pub fn is_due(facts: &CertificateFacts, now: Timestamp) -> bool {
     now >= moment(facts, seed(facts))
+}
+
+/// Returns whether `renewed` equals `present` in everything but its issuer, dates, serial number and signature, and
+/// refers to the key of `issuer`. All three are certificates in PEM. The signature is not verified.
+pub fn keeps_contents(present: &str, renewed: &str, issuer: &str) -> bool {
+    let [Some(present), Some(renewed)] = [present, renewed].map(inspect::strict) else {
+        return false;
+    };
+    let old = present.tbs_certificate();
+    let new = renewed.tbs_certificate();
+    old.version() == new.version()
+        && old.subject() == new.subject()
+        && old.subject_public_key_info() == new.subject_public_key_info()
+        && old.issuer_unique_id() == new.issuer_unique_id()
+        && old.subject_unique_id() == new.subject_unique_id()
+        && old.signature() == new.signature()
+        && renewed.signature_algorithm() == new.signature()
+        && renewed.signature().unused_bits() == 0
+        && subject_extensions(old).eq(subject_extensions(new))
+        && refers_to(new, issuer)
+}
+
+/// Returns the extensions of a certificate that do not depend on its issuer.
+fn subject_extensions(certificate: &TbsCertificate) -> impl Iterator<Item = &Extension> {
+    let all = certificate.extensions().into_iter().flatten();
+    all.filter(|it| it.extn_id != AuthorityKeyIdentifier::OID)
+}
+
+/// Returns whether a certificate's authority key identifier is that of `issuer`. OpenSSL finds no path otherwise.
+fn refers_to(certificate: &TbsCertificate, issuer: &str) -> bool {
+    let expected = AuthorityKeyIdentifier {
+        key_identifier: inspect::authority(issuer).ok().map(|it| it.key_identifier),
+        ..AuthorityKeyIdentifier::default()
+    };
+    let is_critical = false;
+    certificate.get_extension() == Ok(Some((is_critical, expected)))
 }

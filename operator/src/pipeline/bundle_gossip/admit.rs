@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use althing_types::Address;
 
-use super::{is_agency, is_node, is_plain, pinned_key};
+use super::{is_agency, is_node, is_plain, pinned_key, renewals, root_of};
 use crate::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
 use crate::controller::attestation::{self, Baseline, FIELD, Statement};
 use crate::controller::certificate::Certificate;
@@ -30,6 +30,8 @@ pub(crate) struct Arrivals {
     pub(crate) records: BTreeMap<AgencyName, Record>,
     /// For each declared agency whose newest received bundle of public data was refused, the reason.
     pub(crate) refusals: BTreeMap<AgencyName, String>,
+    /// For each local agency whose renewed certificate was refused, the reason.
+    pub(crate) refused_renewals: BTreeMap<AgencyName, renewals::Refusal>,
     /// Local agencies' signed bundles of public data that came back from peers and are not stored here. After a backup
     /// is restored, their sequence numbers may be ahead of the local ones.
     pub(crate) echoes: Vec<(SignedBundle, Contents)>,
@@ -106,7 +108,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
         }
     }
     bound_unknown(ctx, &mut arrivals.records);
-    keep_renewals(ctx, outcomes, &mut arrivals.records);
+    renewals::adopt(ctx, outcomes, &mut arrivals);
     arrivals
 }
 
@@ -275,8 +277,7 @@ impl Arrival<'_> {
 /// certificates.
 fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
     let facts = &certificate.facts;
-    let mut roots = chain.trusted.iter();
-    if !facts.is_ca || !roots.any(|root| inspect::verify_issued_by(&certificate.pem, &root.pem).is_ok()) {
+    if !facts.is_ca || root_of(chain, certificate).is_none() {
         return Err(Rejection::UntrustedCertificate);
     }
     if !facts.is_valid_at(ctx.now) {
@@ -302,54 +303,5 @@ fn bound_unknown(ctx: &Context<'_>, records: &mut BTreeMap<AgencyName, Record>) 
     unknown.sort();
     for (_, name) in unknown.iter().skip(UNKNOWN_MAX) {
         records.remove(name);
-    }
-}
-
-/// Finds renewed certificates of local agencies in the stored bundles of public data, and adds them to `records`. Any
-/// agency's bundle may deliver one, because the root CA key's signature authenticates it.
-fn keep_renewals(ctx: &Context<'_>, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) {
-    let agencies = &ctx.manifests.agencies;
-    if agencies.values().all(|it| it.spec.certificate.is_none()) {
-        return;
-    }
-    let contents = records
-        .values()
-        .filter_map(|it| serde_json::from_str::<Contents>(&it.bundle.as_ref()?.body).ok());
-    let offers: Vec<_> = contents
-        .flat_map(|it| it.issued)
-        .filter(|(name, _)| agencies.contains_key(name))
-        .collect();
-    for (name, agency) in agencies {
-        let present = agency
-            .spec
-            .certificate
-            .as_deref()
-            .and_then(|pem| inspect::first(pem).ok());
-        let chain = outcomes
-            .chains
-            .get(agency.spec.consortium.as_str())
-            .and_then(|it| it.as_ref().ok());
-        let Some((present, chain)) = present.zip(chain) else {
-            continue;
-        };
-        let is_renewal = |it: &Certificate| {
-            let facts = &it.facts;
-            let is_newer = it.facts.not_before > present.not_before;
-            let is_same = (facts.key(), &facts.common_name, facts.governance_account)
-                == (present.key(), &present.common_name, present.governance_account);
-            is_newer && is_same && check_certificate(ctx, chain, it).is_ok()
-        };
-        let offered = offers
-            .iter()
-            .filter(|(of, _)| of == name)
-            .filter_map(|(_, pem)| Certificate::read(pem).ok());
-        // The sender controls any text around the certificate, and that text would reach the nodes' files.
-        let offered = offered.filter(|it| is_plain(&it.pem) && it.pem.matches("-----BEGIN").count() == 1);
-        if let Some(newest) = offered.filter(is_renewal).max_by_key(|it| it.facts.not_before) {
-            let record = records.entry(name.clone());
-            record
-                .or_insert_with(|| Record::empty(chain.consortium.name.clone()))
-                .certificate = Some(newest.pem);
-        }
     }
 }

@@ -6,6 +6,7 @@
 
 mod admit;
 mod overlay;
+mod renewals;
 
 use althing_crds::v1alpha1::{AgencySpec, ExternalAgency, ExternalNode, NodeSpec};
 use serde_json::json;
@@ -13,6 +14,8 @@ use serde_json::json;
 pub(super) use admit::{Arrivals, admit};
 pub(super) use overlay::{Overlaid, overlay};
 
+use crate::controller::certificate::Certificate;
+use crate::controller::consortium::ChainFacts;
 use crate::manifest::read_spec;
 use crate::pki::{inspect, request};
 use crate::plan::{PublicKey, cost};
@@ -49,4 +52,15 @@ fn is_agency(external: &ExternalAgency) -> bool {
 fn is_node(external: &ExternalNode) -> bool {
     external.certificate.as_deref().is_none_or(is_plain)
         && read_spec::<NodeSpec>("Node", &json!({"agency": "a", "external": external}).to_string()).is_some()
+}
+
+/// Returns the trusted root certificate that issued `certificate`. Of several with the same key, it returns the one that
+/// expires last.
+fn root_of<'c>(chain: &'c ChainFacts, certificate: &Certificate) -> Option<&'c Certificate> {
+    let has_issued = |root: &&Certificate| inspect::verify_issued_by(&certificate.pem, &root.pem).is_ok();
+    chain
+        .trusted
+        .iter()
+        .filter(has_issued)
+        .max_by_key(|root| root.facts.not_after)
 }

@@ -44,6 +44,11 @@ pub(crate) fn describe(
                 .map(|it| it.requests.clone())
                 .unwrap_or_default();
             refusal = refusal.or_else(|| arrivals.refusals.get(name));
+            if let Some(why) = arrivals.refused_renewals.get(name) {
+                status.add_note(&format!(
+                    "a new certificate from the registrar is not used, because {why}. Ask the registrar, and if the change is intended, put the certificate into spec.certificate"
+                ));
+            }
             signed
                 .gossip_faults
                 .get(name)

@@ -51,7 +51,7 @@ fn authority_of(list: &CertificateRevocationList<'_>) -> Vec<u8> {
 }
 
 fn subject_key(pem: &str) -> Vec<u8> {
-    inspect::authority(pem).unwrap().key_identifier.unwrap()
+    inspect::authority(pem).unwrap().key_identifier.as_bytes().to_vec()
 }
 
 #[test]
