@@ -9,6 +9,7 @@ use std::str::FromStr;
 
 use alloy_primitives::{B256, keccak256};
 use althing_crds::v1alpha1::Agency;
+use althing_operator::controller::claims::effective_account;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::pki::{inspect, request};
 use althing_types::NodeId;
@@ -74,9 +75,17 @@ impl Phrase {
     /// Fails if the agency has no key yet, or if a certificate or signing request is invalid.
     pub fn of(name: &str, agency: &Agency, roots: &[String]) -> anyhow::Result<Self> {
         let (certificate, request, account) = match (&agency.spec.external, &agency.status) {
-            (Some(it), _) => (&it.certificate, &it.certificate_signing_request, &it.governance_account),
-            (None, Some(it)) => (&it.certificate, &it.certificate_signing_request, &it.governance_account),
-            (None, None) => (&None, &None, &None),
+            (Some(it), _) => (
+                &it.certificate,
+                &it.certificate_signing_request,
+                effective_account(it).map(|account| account.to_string()),
+            ),
+            (None, Some(it)) => (
+                &it.certificate,
+                &it.certificate_signing_request,
+                it.governance_account.clone(),
+            ),
+            (None, None) => (&None, &None, None),
         };
         let key = match certificate {
             Some(pem) => inspect::first(pem)?.public_key,

@@ -47,6 +47,13 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
 /// Returns the reason to refuse an Agency whose key is new to the namespace, unless one of the `given` phrases verifies
 /// it. Once it has a manifest, its keys can be voted for.
 fn phrase_refusal(known: &NamespaceManifests, name: &str, agency: &Agency, given: &[Phrase]) -> Option<String> {
+    // The phrase that the registrar keeps from the founding also covers the root certificates.
+    let consortium = known.consortiums.get(agency.spec.consortium.as_str());
+    let trust = consortium.and_then(|it| it.spec.trust.as_ref());
+    let with_roots = trust.and_then(|it| Phrase::of(name, agency, &it.certificates).ok());
+    if with_roots.is_some_and(|phrase| given.contains(&phrase)) {
+        return None;
+    }
     match Phrase::of(name, agency, &[]) {
         Ok(phrase) if given.contains(&phrase) || phrase.is_known(name, known) => None,
         Ok(_) => Some(format!(

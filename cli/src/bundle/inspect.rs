@@ -4,6 +4,7 @@ use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
 use althing_operator::accounts;
 use althing_operator::controller::Hold;
 use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
+use althing_operator::controller::claims::effective_account;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::name::Namespace;
 use althing_operator::pki::inspect::{first, verify_issued_by};
@@ -92,7 +93,8 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         Some(Ok(request)) => report.add_fact("request", &request.fingerprint),
         Some(Err(error)) => report.add_problem(&format!("its request: {error}")),
     }
-    report.add_fact("account", external.governance_account.as_deref().unwrap_or("none"));
+    let account = effective_account(external).map(|it| it.to_string());
+    report.add_fact("account", account.as_deref().unwrap_or("none"));
     let key = external.certificate.as_deref().and_then(|pem| first(pem).ok()?.key());
     let statement = Statement::agency(name, &agency.spec.consortium, external);
     match (&external.certificate, &external.attestation) {

@@ -330,7 +330,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         "the certificate in the welcome is not under the chain certificate of the invitation, or is not valid now"
     );
     let facts = view.checked_facts(&welcome.objects)?;
-    for name in facts.agencies.keys() {
+    for (name, member) in &facts.agencies {
         // Only for an agency whose status has a certificate have the checks above compared its key with the one that
         // the phrase covers.
         let known = view
@@ -341,6 +341,10 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         ensure!(
             known.is_some(),
             "the welcome brings Agency/{name}, which was not in the invitation"
+        );
+        ensure!(
+            Phrase::of(name.as_str(), member, &[])?.is_known(name.as_str(), &view.known),
+            "the welcome gives Agency/{name} another governance account than the one that its phrase covers"
         );
     }
     let hash = view.genesis_hash(group.as_str())?;

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use althing_crds::v1alpha1::{Agency, Consortium};
 use althing_operator::controller::Hold;
+use althing_operator::controller::claims::effective_account;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::name::{AgencyName, ConsortiumName, NodeName};
 use althing_types::{Address, NodeId};
@@ -167,9 +168,11 @@ impl View {
     /// Returns the governance account of each Agency whose manifest or status has one.
     pub(super) fn accounts(&self) -> BTreeMap<AgencyName, Address> {
         let accounts = self.known.agencies.iter().filter_map(|(name, it)| {
-            let stated = it.spec.external.as_ref().map(|it| &it.governance_account);
-            let account = stated.or_else(|| it.status.as_ref().map(|it| &it.governance_account))?;
-            Some((name.clone(), account.as_ref()?.parse().ok()?))
+            let account = match &it.spec.external {
+                Some(external) => effective_account(external)?,
+                None => it.status.as_ref()?.governance_account.as_ref()?.parse().ok()?,
+            };
+            Some((name.clone(), account))
         });
         accounts.collect()
     }

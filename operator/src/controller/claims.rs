@@ -106,6 +106,12 @@ impl<'a> Claims<'a> {
     }
 }
 
+/// Returns the governance account of an external agency: the one that it states, or else the one in its certificate or
+/// signing request. Whatever pins or verifies an account must use this, because `governanceAccount` is optional.
+pub fn effective_account(external: &ExternalAgency) -> Option<Address> {
+    accounts_in(external).first().copied()
+}
+
 /// Returns the governance accounts named in an agency's manifest field, certificate and signing request. For an honest
 /// agency they are all equal.
 fn accounts_in(external: &ExternalAgency) -> Vec<Address> {

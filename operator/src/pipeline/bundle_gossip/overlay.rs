@@ -9,6 +9,7 @@ use althing_types::NodeId;
 
 use super::{is_agency, is_node, pinned_key};
 use crate::bundle_gossip::{GROUPS_MAX, Record};
+use crate::controller::claims::effective_account;
 use crate::controller::node::external_id;
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
@@ -74,8 +75,7 @@ impl Overlay<'_, '_> {
         }
         let newest = merged(written, contents.facts);
         let object = ObjectRef::Agency(name.clone());
-        let account = |it: &ExternalAgency| it.governance_account.as_deref().map(str::to_ascii_lowercase);
-        if account(written).is_some() && account(written) != account(&newest) {
+        if effective_account(written) != effective_account(&newest) {
             let why = "it names another governance account than spec.external does, and that is written once";
             self.result.refusals.insert(object, why.to_owned());
             return None;
