@@ -436,7 +436,7 @@ impl Session<'_> {
         let members = requests
             .members
             .iter()
-            .map(|it| format!("{} as {:?}", it.node, it.role));
+            .map(|it| format!("{} of {} as {:?}", it.node, args.agency, it.role));
         let seat = requests
             .seat
             .map(|it| format!("a seat of weight {} for {}", it.weight, args.agency));

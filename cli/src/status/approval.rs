@@ -1,6 +1,6 @@
 //! Lists the governance changes that are open to a vote, with their votes and effects. This module performs no I/O.
 
-use althing_governance::{Ballot, BlockTime, ChangeId, Role, Subject, SystemConfig};
+use althing_governance::{Ballot, BlockTime, ChangeId, ChangeRequest, Role, Subject, SystemConfig};
 use althing_operator::governance::tolerance::{Owners, ToleranceChange};
 use althing_operator::governance::{
     AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, UnverifiedKey, awaited_sealers, entries, open,
@@ -27,6 +27,10 @@ pub struct Approval {
     /// What the change applies to: the name of a Node or Agency (or its nodeID or account, if the name is unknown), or
     /// the key of a setting.
     pub subject: String,
+    /// The agency that owns the Node whose role would change. Voters must see it, because an agency can give its node
+    /// a name that suggests another owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
     /// The current value that the change would replace, in the notation of the manifests.
     pub from: String,
     pub to: String,
@@ -88,7 +92,7 @@ pub(super) fn of_group(
         // On a machine, the recorded status dates from the last `up` and may be outdated, so it is not used.
         let changes = changes.filter(|_| observation.platform == super::Platform::Cluster);
         return changes
-            .filter_map(|change| recorded(observation, name, group, change))
+            .filter_map(|change| recorded(observation, owners, name, group, change))
             .collect();
     };
     let index = &observation.index;
@@ -105,7 +109,12 @@ pub(super) fn of_group(
             entry.request == change.ballot.request && entry.number_on(&view.governance) == change.ballot.number
         };
         let askers = asks().filter(|ask| is_it(&ask.entry));
+        let owner = match &change.ballot.request {
+            ChangeRequest::Role(node, _) => owners.of_node(node),
+            _ => None,
+        };
         Approval {
+            owner: owner.map(str::to_owned),
             asked_by: askers.map(|ask| ask.agency.to_string()).collect(),
             declared: declared.iter().any(is_it),
             unverified: index
@@ -147,6 +156,7 @@ fn on_chain(
         group_id: group.id,
         id: change.id,
         subject: names.subject(&subject),
+        owner: None,
         from: in_force.unwrap_or_else(|| names.value(&governance.value(&subject))),
         to: names.value(&to),
         force: ballot.force,
@@ -168,7 +178,13 @@ fn on_chain(
     }
 }
 
-fn recorded(observation: &Observation, name: &GroupName, group: &GroupState, change: &Change) -> Option<Approval> {
+fn recorded(
+    observation: &Observation,
+    owners: &Owners,
+    name: &GroupName,
+    group: &GroupState,
+    change: &Change,
+) -> Option<Approval> {
     if !matches!(change.stage, Stage::Voting | Stage::Asked | Stage::AwaitingApproval) {
         return None;
     }
@@ -178,11 +194,13 @@ fn recorded(observation: &Observation, name: &GroupName, group: &GroupState, cha
     };
     let roles = role(&change.from).zip(role(&change.to)).zip(group.protocol);
     let effect = roles.map(|((from, to), kind)| Effect::of_role(group.sealers.len(), from, to, kind.fault_model()));
+    let node = role(&change.to).and_then(|_| observation.index.nodes.get(change.subject.as_str()));
     Some(Approval {
         group: name.clone(),
         group_id: group.id,
         id: change.id.parse().ok()?,
         subject: change.subject.clone(),
+        owner: node.and_then(|id| owners.of_node(id)).map(str::to_owned),
         from: change.from.clone(),
         to: change.to.clone(),
         force: false,

@@ -352,22 +352,17 @@ impl NamespaceStatus {
 
     /// Names the sealers that a group is waiting for, each with its agency. Returns `None` if there are none.
     pub fn silent_note(&self, group: &GroupState) -> Option<String> {
-        let names: Vec<_> = group.silent.iter().map(|id| self.node_with_agency(id)).collect();
-        (!names.is_empty()).then(|| format!("silent sealers: {}", names.join(", ")))
+        self.index.names().silent_note(&group.silent, &self.owners)
     }
 
     /// Returns [`Self::node_label`], followed by the node's agency if that is known.
     pub fn node_with_agency(&self, id: &NodeId) -> String {
-        match self.node_by_id(id).and_then(|node| node.agency.as_ref()) {
-            Some(agency) => format!("{} of {agency}", self.node_label(id)),
-            None => self.node_label(id),
-        }
+        self.index.names().node_with_agency(id, &self.owners)
     }
 
     /// Returns a node's name for display, or the first digits of its nodeID if the node is unknown.
     pub fn node_label(&self, id: &NodeId) -> String {
-        self.node_by_id(id)
-            .map_or_else(|| id.short(), |node| node.name.to_string())
+        self.index.names().node_label(id)
     }
 
     /// Returns the nodes that run, or should run, in this namespace.

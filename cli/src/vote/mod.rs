@@ -107,6 +107,9 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
         .map(|effect| format!("; {effect}"));
     let act = act(&status, approval, &agency, args.withdraw)?;
     output::line_to_stderr(&format!("{act}{}", effect.collect::<String>()));
+    if let Some(owner) = &approval.owner {
+        output::line_to_stderr(&format!("{} belongs to {owner}", approval.subject));
+    }
     if let Some(tolerance) = approval.tolerance.as_ref().filter(|_| !args.withdraw) {
         output::line_to_stderr(&format!("if it passes: {tolerance}"));
     }

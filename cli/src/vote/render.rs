@@ -61,6 +61,9 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
 
 fn change(approval: &Approval) -> String {
     let Approval { subject, from, to, .. } = approval;
+    if let Some(owner) = &approval.owner {
+        return format!("{subject} of {owner}: {from} → {to}");
+    }
     match approval.ballot.as_ref().map(|ballot| &ballot.request) {
         Some(ChangeRequest::Weight(..)) => format!("the seat of {subject} in the committee: weight {from} → {to}"),
         Some(ChangeRequest::Threshold(_)) => format!("the threshold of the committee: {from}% → {to}%"),

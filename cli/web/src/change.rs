@@ -208,6 +208,15 @@ pub(crate) struct Consequences {
 impl Consequences {
     pub(crate) fn of(cx: &Context, group: &GroupState, request: Option<&ChangeRequest>, effect: &Effect) -> Self {
         let mut all = Self::default();
+        if let Some(ChangeRequest::Role(id, _)) = request
+            && let Some(agency) = cx.status.owners.of_node(id)
+        {
+            let node = cx.status.node_label(id);
+            all.say(
+                Tone::Info,
+                t!(cx, "{node} belongs to {agency}.", "{node} 属于 {agency}。"),
+            );
+        }
         match effect {
             Effect::Sealers { now, then } => {
                 all.sealers(cx, Some(*now), *then);

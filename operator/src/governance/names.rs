@@ -14,6 +14,7 @@ use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, NodeId};
 use serde::{Serialize, Serializer};
 
+use super::tolerance::Owners;
 use crate::name::{AgencyName, NodeName};
 
 /// The maximum number of a permission's entries that a message lists. Longer lists are shown as a count.
@@ -66,6 +67,26 @@ impl<'a> Names<'a> {
         self.nodes
             .iter()
             .find_map(|(name, known)| (known == id).then_some(name))
+    }
+
+    /// Returns a node's name for display, or the first digits of its nodeID if no manifest names it.
+    pub fn node_label(&self, id: &NodeId) -> String {
+        self.node_name(id).map_or_else(|| id.short(), ToString::to_string)
+    }
+
+    /// Returns [`Self::node_label`], followed by the node's agency if that is known.
+    pub fn node_with_agency(&self, id: &NodeId, owners: &Owners) -> String {
+        match owners.of_node(id) {
+            Some(agency) => format!("{} of {agency}", self.node_label(id)),
+            None => self.node_label(id),
+        }
+    }
+
+    /// Names the sealers that a group is waiting for, each with its agency. Returns `None` if there are none.
+    pub fn silent_note(&self, silent: &[NodeId], owners: &Owners) -> Option<String> {
+        let mut names: Vec<_> = silent.iter().map(|id| self.node_with_agency(id, owners)).collect();
+        names.sort();
+        (!names.is_empty()).then(|| format!("silent sealers: {}", names.join(", ")))
     }
 
     /// Returns the name of the Agency with this governance account, or `None` if no manifest names it.

@@ -30,6 +30,7 @@ pub(super) fn page(cx: &Context, group: &GroupState) -> Page {
             (ui::figure(t!(cx, "Live sealers", "在线共识节点"), live, t!(cx, "{n} must sign a block", "出块需要 {n} 个签名", n = group.quorum)))
             (ui::figure(round, known(group.view), t!(cx, "rises when a leader fails", "主节点故障时递增")))
         }
+        @if !group.silent.is_empty() { (silent_sealers(cx, group)) }
         (ui::card("tolerance", t!(cx, "What one agency can do alone", "单个机构的控制力"), tolerance::list(cx, group)))
         (signers::card(cx, group, &html! { (t!(cx, "Members and signatures", "成员与签名")) }))
         div.halves {
@@ -46,6 +47,21 @@ pub(super) fn page(cx: &Context, group: &GroupState) -> Page {
         .under(t!(cx, "Network", "网络"), "/network")
         .lead(html! { span.row { (states::verdict(cx, group.verdict)) (group.protocol.map_or("", protocol_name)) } })
         .actions(blocks)
+}
+
+/// Renders the sealers that the group is waiting for, each with its agency.
+fn silent_sealers(cx: &Context, group: &GroupState) -> Markup {
+    let list = html! {
+        ul.list {
+            @for id in &group.silent {
+                li.spread {
+                    (states::node_by_id(cx, id))
+                    @if let Some(agency) = cx.status.owners.of_node(id) { (ui::name(agency)) }
+                }
+            }
+        }
+    };
+    ui::card("silent", t!(cx, "Silent sealers", "无响应的共识节点"), list)
 }
 
 fn committee(cx: &Context, group: &GroupState) -> Markup {

@@ -46,6 +46,11 @@ impl Owners {
             accounts: undisputed(accounts.iter().map(|(name, account)| (*account, name.as_str()))),
         }
     }
+
+    /// Returns the name of the agency that owns a node, if it is known.
+    pub fn of_node(&self, id: &NodeId) -> Option<&str> {
+        self.nodes.get(id)?.as_deref()
+    }
 }
 
 /// Maps each key to the agency that claims it, or to `None` if several do.

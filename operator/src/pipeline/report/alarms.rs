@@ -37,14 +37,8 @@ impl StatusContext<'_> {
     /// report none.
     pub(super) fn silent_note(&self, group: &GroupSnapshot) -> String {
         let silent = silent_sealers(self.reports_on(group).map(|(_, it)| it));
-        let sealers = group
-            .sealers
-            .iter()
-            .filter(|it| it.id.is_some_and(|id| silent.binary_search(&id).is_ok()));
-        match self.names_with_agencies(sealers).as_str() {
-            "" => String::new(),
-            names => format!("; silent sealers: {names}"),
-        }
+        let note = self.outcomes.names().silent_note(&silent, &self.owners());
+        note.map(|note| format!("; {note}")).unwrap_or_default()
     }
 
     /// Returns the group's status as reported by each running local member that has the right genesis.

@@ -101,7 +101,7 @@ impl StatusContext<'_> {
         status
     }
 
-    fn owners(&self) -> Owners {
+    pub(super) fn owners(&self) -> Owners {
         let agency_of = |node: &NodeName| Some(self.outcomes.validated_nodes.get(node)?.agency.as_str());
         Owners::new(&self.outcomes.node_ids, &self.outcomes.accounts, agency_of)
     }
@@ -214,7 +214,7 @@ impl StatusContext<'_> {
 
     /// Formats sealers as a sorted list like [`names`]. Adds the agency of each external sealer, so that the reader
     /// knows whom to contact, and marks suspended ones.
-    pub(super) fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
+    fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
         let names = sealers.into_iter().map(|sealer| {
             let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
             match node.filter(|_| !sealer.is_own) {
