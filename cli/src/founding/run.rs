@@ -331,6 +331,16 @@ impl Session<'_> {
             (self.backend.platform(), self.backend.first_port()),
         )?;
         self.note(terms(&invitation));
+        if invitation.terms.is_founding() {
+            let group = invitation.terms.group.as_str();
+            self.report
+                .notes
+                .extend(tolerance::founding_terms(&view.with(folder.clone())?, group));
+            self.note(format!(
+                "Your application signs this genesis, which is in {group}.yaml. Send it only if you agree. An address that you \
+                 do not know could belong to anybody."
+            ));
+        }
         self.commit(&view, folder, false).await?;
         let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
         self.report.notes.extend(view.address_notes());
@@ -411,7 +421,9 @@ impl Session<'_> {
         let view = self.until_running(is_founder.then_some(group.as_str())).await?;
         if is_founder {
             self.note(format!("{group} runs."));
-            self.report.notes.extend(tolerance::at_start(&view, group.as_str()));
+            self.report
+                .notes
+                .extend(tolerance::founding_terms(&view, group.as_str()));
         } else {
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
             self.report.phrase = Some(Phrase::of(welcome.to.as_str(), view.own_agency()?.1, &[])?.to_string());

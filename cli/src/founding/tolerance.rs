@@ -4,6 +4,7 @@ use althing_crds::v1alpha1::{AgencyTolerance, Agreed, AgreedSeat};
 use althing_operator::governance::entries;
 use althing_operator::governance::tolerance::{Owners, Shares, ToleranceChange, describe, small_group_note};
 use althing_operator::name::AgencyName;
+use althing_operator::status::abridge_list;
 
 use super::approve::Requests;
 use super::view::View;
@@ -17,6 +18,55 @@ pub(super) fn at_start(view: &View, group: &str) -> Option<String> {
         format!("In {group} as founded, {}.", describe(&tolerance)),
         &tolerance,
     ))
+}
+
+/// Describes who gets the sealers, seats, permissions and coins in the genesis of `group`, and the resulting tolerance.
+/// The invited founder needs this, because the registrar alone has drafted the genesis.
+pub(super) fn founding_terms(view: &View, group: &str) -> Vec<String> {
+    let Some(object) = view.known.groups.get(group) else {
+        return vec![];
+    };
+    let genesis = &object.spec.genesis;
+    let with_agency = |node: &String| {
+        let agency = view.known.agency_name_of(node).unwrap_or("an unknown agency");
+        format!("{node} of {agency}")
+    };
+    let sealers: Vec<_> = genesis.sealers.iter().map(with_agency).collect();
+    let mut notes = vec![format!("Sealers: {}.", sealers.join(", "))];
+    if let Some(committee) = &genesis.committee {
+        let seats: Vec<_> = committee
+            .seats
+            .iter()
+            .map(|it| format!("{} with weight {}", it.agency, it.weight))
+            .collect();
+        notes.push(format!(
+            "Seats: {}. A change needs more than {}% of the weight.",
+            seats.join(", "),
+            committee.threshold
+        ));
+    }
+    notes.push(match &genesis.permissions {
+        Some(it) => format!(
+            "Permissions: read [{}], send [{}], deploy [{}].",
+            it.read.join(", "),
+            it.send.join(", "),
+            it.deploy.join(", ")
+        ),
+        None => "Permissions: everybody may read, send and deploy.".to_owned(),
+    });
+    if !genesis.accounts.is_empty() {
+        let accounts = genesis.accounts.iter().map(|it| {
+            let kind = if it.code.is_some() { "contract" } else { "account" };
+            format!(
+                "{kind} {} with balance {}",
+                it.address,
+                it.balance.as_deref().unwrap_or("0")
+            )
+        });
+        notes.push(format!("In block 0: {}.", abridge_list(accounts).join(", ")));
+    }
+    notes.extend(at_start(view, group));
+    notes
 }
 
 /// Describes how the tolerance of a running group changes if all `requests` of `agency` pass. Returns `None` if they
