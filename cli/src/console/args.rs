@@ -20,6 +20,9 @@ pub struct ConsoleArgs {
     /// ALTHING_PASSPHRASE_FILE, ALTHING_PASSPHRASE or a prompt
     #[arg(long, value_name = "FILE", conflicts_with = "agency")]
     pub(super) pem: Option<PathBuf>,
+    /// Allow votes that give a committee seat to an account that no Agency has, such as a person's
+    #[arg(long)]
+    pub(super) allow_unverified_seat: bool,
     /// The folder of compiled contracts
     #[arg(long, value_name = "DIR", default_value = ".")]
     pub(super) contracts: PathBuf,

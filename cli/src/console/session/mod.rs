@@ -56,6 +56,8 @@ pub(super) struct Session {
     agency: Option<AgencyName>,
     /// The account loaded from a key file by `--pem` or `loadAccount`. It takes precedence over an agency's account.
     loaded: Option<Arc<Account>>,
+    /// Whether a vote may give a committee seat to an account that no manifest names.
+    allow_unverified_seat: bool,
     group: u32,
     /// The folder of compiled contracts.
     contracts: PathBuf,
@@ -74,6 +76,7 @@ impl Session {
             node: None,
             agency: None,
             loaded: None,
+            allow_unverified_seat: options.allow_unverified_seat,
             group: 1,
             contracts: options.contracts.clone(),
             deployed: BTreeMap::new(),

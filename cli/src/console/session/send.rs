@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::ChangeRequest;
 use althing_operator::governance::tolerance::{Owners, ToleranceChange};
-use althing_operator::governance::{ChainView, Effect, UnverifiedKey, rpc};
+use althing_operator::governance::{ChainView, Effect, rpc};
 use althing_operator::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow};
@@ -21,6 +21,7 @@ use crate::console::argument::Argument;
 use crate::console::contract::{Call, Function, code};
 use crate::console::error::Refusal;
 use crate::console::outcome::Outcome;
+use crate::vote::check_verified;
 
 /// How long the console waits for a transaction to be included in a block.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,7 +46,8 @@ impl Session {
         self.check_membership(&node, function, arguments).await?;
         self.result_code(&node, command, &call, trial.returned())?;
         let request = function.change_request(arguments);
-        let warnings = self.vote_warnings(&node, request.as_ref(), signer.address).await;
+        self.check_keys(&node, request.as_ref()).await?;
+        let replaced = self.replaced_vote_note(&node, request.as_ref(), signer.address).await;
         let outcome = self
             .transact(&node, call.to.into(), call.input.clone(), &signer)
             .await?;
@@ -55,38 +57,46 @@ impl Session {
         reply.note = reply
             .note
             .into_iter()
-            .chain(warnings)
+            .chain(replaced)
             .reduce(|first, second| format!("{first}; {second}"));
         Ok(reply)
     }
 
-    /// Returns the warnings about a vote by `account`: that it gives a role or a seat to an unverified key, and that it
-    /// replaces an earlier vote on the same subject. Unlike `vote`, the console accepts an unverified key, because the
-    /// user has typed it.
-    async fn vote_warnings(
+    /// Fails if `request` gives a role or a seat to a key that no manifest names. For other rights it is enough that the
+    /// user has typed the account, because manifests cannot declare them.
+    async fn check_keys(&self, node: &RunningNode, request: Option<&ChangeRequest>) -> anyhow::Result<()> {
+        let Some(request) = request else { return Ok(()) };
+        let refusal = match request {
+            ChangeRequest::Role(..) => "the vote was not sent",
+            ChangeRequest::Weight(..) if !self.allow_unverified_seat => {
+                "the vote was not sent (a seat for a person's account needs --allow-unverified-seat)"
+            }
+            _ => return Ok(()),
+        };
+        let view = self.chain_view(node).await?;
+        let unverified = self.names().unverified(&view.governance, request, &[]);
+        check_verified(&unverified, self.backend.platform()).context(refusal)
+    }
+
+    /// Returns a note if `request` replaces an earlier vote by `account` on the same subject.
+    async fn replaced_vote_note(
         &self,
         node: &RunningNode,
         request: Option<&ChangeRequest>,
         account: Address,
-    ) -> Vec<String> {
-        let Some(request) = request else { return vec![] };
-        let Ok(view) = self.chain_view(node).await else {
-            return vec![];
-        };
-        let names = self.names();
-        let unverified = names
-            .unverified(&view.governance, request, &[])
-            .into_iter()
-            .filter(|key| matches!(key, UnverifiedKey::Node(_) | UnverifiedKey::Seat(_)))
-            .map(|key| format!("you voted for an unverified key: no manifest here names {key}"));
+    ) -> Option<String> {
+        let request = request?;
+        let view = self.chain_view(node).await.ok()?;
         let subject = request.subject();
-        let replaced = view
+        let vote = view
             .governance
             .vote_of(&subject, &account)
-            .filter(|vote| vote.to != request.to())
-            .and_then(|vote| ChangeRequest::of(&subject, &vote.to))
-            .map(|earlier| format!("this replaces your earlier vote that {}", names.request(&earlier)));
-        unverified.chain(replaced).collect()
+            .filter(|vote| vote.to != request.to())?;
+        let earlier = ChangeRequest::of(&subject, &vote.to)?;
+        Some(format!(
+            "this replaces your earlier vote that {}",
+            self.names().request(&earlier)
+        ))
     }
 
     /// Builds the reply for a successful system contract transaction that returned `code`. If the transaction was a

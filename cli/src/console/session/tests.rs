@@ -27,6 +27,7 @@ fn open_in(cryptography: Cryptography, answers: Answers) -> (Session, Arc<FakeBa
         group: Some(1),
         agency: None,
         pem: None,
+        allow_unverified_seat: false,
         contracts: ".".into(),
         command: vec![],
     };
