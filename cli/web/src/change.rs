@@ -7,7 +7,7 @@ use althing_cli::status::{Approval, ChainRole, GroupState};
 use althing_governance::fisco_abi::DEPLOY_TABLE;
 use althing_governance::{AccessRule, ChangeRequest, GovernanceRefusal, Role};
 use althing_operator::governance::tolerance::ToleranceChange;
-use althing_operator::governance::{Deployment, Effect, Majority, Tolerance, role_text};
+use althing_operator::governance::{Deployment, Effect, Majority, SealerTolerance, role_text};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission};
 use maud::{Markup, html};
@@ -316,7 +316,7 @@ impl Consequences {
 
     /// Adds the effects on the number of sealers, the quorum and the fault tolerance. `now` is the current state
     /// (`None` for a new group), and `then` the state after the change.
-    pub(crate) fn sealers(&mut self, cx: &Context, now: Option<Tolerance>, then: Tolerance) {
+    pub(crate) fn sealers(&mut self, cx: &Context, now: Option<SealerTolerance>, then: SealerTolerance) {
         let both = (now, then);
         self.figure(t!(cx, "Sealers", "共识节点"), both, |it| it.sealers.to_string());
         self.figure(t!(cx, "Quorum", "法定人数"), both, |it| {

@@ -17,8 +17,8 @@ pub enum Effect {
     /// A node's role changes. `now` and `then` give the fault tolerance before and after, and are equal if the number
     /// of sealers does not change.
     Sealers {
-        now: Tolerance,
-        then: Tolerance,
+        now: SealerTolerance,
+        then: SealerTolerance,
     },
     /// A committee seat is added, removed or given another weight, which discards all open votes.
     Committee {
@@ -86,7 +86,7 @@ impl Deployment {
 
 /// A number of sealers, and how many of them may fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tolerance {
+pub struct SealerTolerance {
     pub sealers: usize,
     pub faults: usize,
 }
@@ -165,7 +165,7 @@ impl Effect {
             (Role::Observer | Role::Free, Role::Sealer) => sealers + 1,
             _ => sealers,
         };
-        let [now, then] = [sealers, then].map(|sealers| Tolerance {
+        let [now, then] = [sealers, then].map(|sealers| SealerTolerance {
             sealers,
             faults: fault_model.faults_tolerated(sealers),
         });
@@ -178,7 +178,7 @@ impl Effect {
     }
 }
 
-impl fmt::Display for Tolerance {
+impl fmt::Display for SealerTolerance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} sealers, faults tolerated: {}", self.sealers, self.faults)
     }

@@ -35,7 +35,7 @@ mod votes;
 pub use act::{Act, Call, RETURNING, by_account, sign_acts};
 pub use approval::{OpenChange, open};
 pub use change::{Change, Stage};
-pub use effect::{Deployment, Effect, Majority, Tolerance};
+pub use effect::{Deployment, Effect, Majority, SealerTolerance};
 pub use entry::{Entry, Unresolved, entries, requested_entries};
 pub use names::{Names, UnverifiedKey, role_text, short};
 pub use version::{AwaitedSealer, awaited_sealers};

@@ -1,7 +1,7 @@
 //! The forms for a new Node and a new Group.
 
 use althing_crds::v1alpha1::{Group, GroupSpec, Node, NodeSpec, NodeStorage};
-use althing_operator::governance::Tolerance;
+use althing_operator::governance::SealerTolerance;
 use althing_operator::governance::tolerance::{Shares, unaccepted};
 use althing_operator::name::{GroupName, NodeName};
 use althing_types::genesis::ConsensusKind;
@@ -235,7 +235,7 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
     let mut consequences = Consequences::default();
     let count = sealers.len();
     let faults = kind.fault_model().faults_tolerated(sealers.len());
-    consequences.sealers(cx, None, Tolerance { sealers: count, faults });
+    consequences.sealers(cx, None, SealerTolerance { sealers: count, faults });
     if kind == ConsensusKind::Raft {
         let trusting = t!(
             cx,
