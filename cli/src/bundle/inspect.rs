@@ -93,7 +93,8 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         Some(Ok(request)) => report.add_fact("request", &request.fingerprint),
         Some(Err(error)) => report.add_problem(&format!("its request: {error}")),
     }
-    let account = effective_account(external).map(|it| it.to_string());
+    let effective = effective_account(external).map(|it| it.to_string());
+    let account = external.governance_account.clone().or(effective);
     report.add_fact("account", account.as_deref().unwrap_or("none"));
     let key = external.certificate.as_deref().and_then(|pem| first(pem).ok()?.key());
     let statement = Statement::agency(name, &agency.spec.consortium, external);

@@ -26,6 +26,7 @@ mod change;
 mod effect;
 mod entry;
 mod names;
+mod owners;
 pub mod rpc;
 pub mod tolerance;
 mod version;

@@ -14,7 +14,7 @@ use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, NodeId};
 use serde::{Serialize, Serializer};
 
-use super::tolerance::Owners;
+use super::owners::Owners;
 use crate::name::{AgencyName, NodeName};
 
 /// The maximum number of a permission's entries that a message lists. Longer lists are shown as a count.

@@ -12,56 +12,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{AgencyPowers, AgencyTolerance, GroupGenesis, Power};
 use althing_governance::{ChangeRequest, Governance, Role};
-use althing_types::{Address, FaultModel, NodeId};
+use althing_types::FaultModel;
 use serde::Serialize;
 
 use super::effect::Majority;
+use super::owners::Owner;
 use super::view::ChainView;
 use crate::genesis::consensus_kind;
 use crate::manifest::NamespaceManifests;
-use crate::name::{AgencyName, NodeName};
 
+pub use super::owners::Owners;
 pub use text::{by_powers, caveats, describe, describe_powers, small_group_note};
-
-/// The name of an agency, or `None` for an owner that this namespace does not know.
-type Owner = Option<String>;
-
-/// The agencies to which nodeIDs and governance accounts belong, according to a namespace's manifests.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Owners {
-    nodes: BTreeMap<NodeId, Owner>,
-    accounts: BTreeMap<Address, Owner>,
-}
-
-impl Owners {
-    /// Creates the lookup from a namespace's nodeIDs and accounts. `agency_of` returns the agency of a Node, if it is
-    /// known. A key that two agencies claim has no known owner.
-    pub fn new<'a>(
-        nodes: &BTreeMap<NodeName, NodeId>,
-        accounts: &BTreeMap<AgencyName, Address>,
-        agency_of: impl Fn(&NodeName) -> Option<&'a str>,
-    ) -> Self {
-        Self {
-            nodes: undisputed(nodes.iter().filter_map(|(name, id)| Some((*id, agency_of(name)?)))),
-            accounts: undisputed(accounts.iter().map(|(name, account)| (*account, name.as_str()))),
-        }
-    }
-
-    /// Returns the name of the agency that owns a node, if it is known.
-    pub fn of_node(&self, id: &NodeId) -> Option<&str> {
-        self.nodes.get(id)?.as_deref()
-    }
-}
-
-/// Maps each key to the agency that claims it, or to `None` if several do.
-fn undisputed<'a, K: Ord>(claims: impl Iterator<Item = (K, &'a str)>) -> BTreeMap<K, Owner> {
-    let mut owners = BTreeMap::new();
-    for (key, agency) in claims {
-        let owner = owners.entry(key).or_insert_with(|| Some(agency.to_owned()));
-        owner.take_if(|first| first != agency);
-    }
-    owners
-}
 
 /// The owners of a group's sealers and committee seats, with the rules by which the group reaches decisions.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 use althing_types::FaultModel::{Byzantine, Crash};
 
 use super::*;
+use crate::governance::owners::undisputed;
 
 fn shares(fault_model: FaultModel, sealers: &str, votes: &str) -> Shares {
     let owner = |letter: char| (letter != '?').then(|| letter.to_string());
