@@ -129,8 +129,8 @@ fn access_consequence(cx: &Context, rule: &AccessRule, is_set: bool) -> String {
     match rule {
         AccessRule::Frozen { .. } if is_set => t!(
             cx,
-            "Nobody can call or manage the contract until a vote unfreezes it.",
-            "在投票解冻之前，任何人都不能调用或管理该合约。"
+            "Nobody can call the contract until a vote unfreezes it.",
+            "在投票解冻之前，任何人都不能调用该合约。"
         ),
         AccessRule::Frozen { .. } => t!(cx, "The contract can be called again.", "该合约恢复可调用。"),
         AccessRule::Manager { .. } => t!(

@@ -249,9 +249,7 @@ impl Effect {
 fn access_text(rule: &AccessRule, is_set: bool) -> String {
     let may = if is_set { "may" } else { "may no longer" };
     match rule {
-        AccessRule::Frozen { .. } if is_set => {
-            "nobody can call or manage the contract until a vote unfreezes it".to_owned()
-        }
+        AccessRule::Frozen { .. } if is_set => "nobody can call the contract until a vote unfreezes it".to_owned(),
         AccessRule::Frozen { .. } => "the contract can be called again".to_owned(),
         AccessRule::Manager { .. } => {
             format!("the account {may} freeze the contract and choose its managers and writers")

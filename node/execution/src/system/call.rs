@@ -124,7 +124,12 @@ impl<'a> Call<'_, 'a> {
     /// Returns whether the running transaction is the first of its block and calls the governance contract directly.
     pub(super) fn is_first_call_of_block(&self) -> bool {
         // A system contract makes no calls, so a transaction to it has no other frame.
-        self.is_first_transaction && self.context.tx().kind().to() == Some(&GOVERNANCE)
+        self.is_first_transaction && self.is_transaction_to(GOVERNANCE)
+    }
+
+    /// Returns whether the running transaction is addressed to `contract`.
+    pub(super) fn is_transaction_to(&self, contract: Address) -> bool {
+        self.context.tx().kind().to() == Some(&contract)
     }
 
     pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, StateError> {

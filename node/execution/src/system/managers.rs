@@ -13,6 +13,7 @@ use althing_types::{Address, U256};
 
 use super::addresses::LIFE_CYCLE;
 use super::budget::ContractError;
+use super::call::Call;
 use super::codes::NO_PERMISSION;
 use super::storage::{AddressKind, Storage, StorageReader, account_in, number_in, slot_of};
 
@@ -209,11 +210,19 @@ pub(super) fn list<W: StorageReader>(storage: &mut W, contract: Address) -> Resu
     Ok(managers)
 }
 
-/// Returns whether the transaction's signer may act as a manager of `contract`. No manager may while a vote has frozen the
-/// contract, because it could otherwise undo each decision of the committee with one transaction.
-pub(super) fn signer_may_manage(storage: &mut Storage<'_, '_>, contract: Address) -> Result<bool, ContractError> {
-    let is_suspended = Record::load(storage, contract)?.frozen_by == Some(Authority::Vote);
-    Ok(!is_suspended && list(storage, contract)?.contains(&storage.signer()))
+/// Returns whether a call has the authority of a manager of `contract`. A manager must have signed the transaction, and
+/// the caller must be that manager, or `contract` in a transaction addressed to it. Otherwise any code that a manager
+/// calls or pays could take its contracts (ADR 0068).
+pub(super) fn is_call_of_manager(call: &mut Call<'_, '_>, contract: Address) -> Result<bool, ContractError> {
+    let signer = call.signer();
+    let is_from_contract = call.caller == contract && call.is_transaction_to(contract);
+    Ok((call.caller == signer || is_from_contract) && list(&mut call.storage(), contract)?.contains(&signer))
+}
+
+/// Returns whether a vote has frozen `contract`. Its managers can then neither unfreeze it nor change its managers, which
+/// would undo the committee's decisions. They can change its writers, to remove a stolen key before it is unfrozen.
+pub(super) fn is_frozen_by_vote(storage: &mut Storage<'_, '_>, contract: Address) -> Result<bool, ContractError> {
+    Ok(Record::load(storage, contract)?.frozen_by == Some(Authority::Vote))
 }
 
 /// Returns whether any contract is frozen.

@@ -157,8 +157,8 @@ impl Storage<'_, '_> {
         self.context.block().number().saturating_to()
     }
 
-    /// Returns the transaction's signer, against which the rights to write to or freeze a contract are checked. Use
-    /// `Call::voter` to authorise a governance committee member.
+    /// Returns the transaction's signer, against which the rights to write and to deploy are checked. Use
+    /// `Call::voter` to authorise a governance committee member, and `managers::is_call_of_manager` for a manager.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }
@@ -166,6 +166,16 @@ impl Storage<'_, '_> {
     pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, ContractError> {
         self.charge(READ_GAS)?;
         Ok(address_kind(self.context, address)?)
+    }
+
+    /// Returns whether the running transaction has created `contract`, and so can still destroy it (EIP-6780).
+    pub(super) fn is_new(&mut self, contract: Address) -> Result<bool, ContractError> {
+        let account = self
+            .context
+            .journal_mut()
+            .load_account(contract)
+            .map_err(|error| error.0)?;
+        Ok(account.data.is_created_locally())
     }
 }
 

@@ -53,7 +53,7 @@ fn run(governance: &mut Governance, call: &mut Call<'_, '_>, input: &[u8]) -> Re
     reply.unwrap_or(Ok(Reply::Unknown))
 }
 
-/// Makes a change to `contract` if the signer manages it, and otherwise casts the signer's vote for the change.
+/// Makes a change to `contract` if one of its managers calls, and otherwise casts the signer's vote for the change.
 fn act_or_vote(
     governance: &mut Governance,
     call: &mut Call<'_, '_>,
@@ -63,8 +63,9 @@ fn act_or_vote(
     let has_seat = call
         .voter(governance)
         .is_ok_and(|account| governance.seats().contains_key(&account));
+    let is_manager = managers::is_call_of_manager(call, contract)?;
     let storage = &mut call.storage();
-    let refusal = if managers::signer_may_manage(storage, contract)? {
+    let refusal = if is_manager && !managers::is_frozen_by_vote(storage, contract)? {
         change.check(governance, storage, Authority::Manager)?
     } else if has_seat {
         return change.vote(governance, call);

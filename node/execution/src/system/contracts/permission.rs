@@ -58,11 +58,11 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
             Err(_) => Ok(Reply::Unknown),
         },
         Some(grantWriteCall::SELECTOR) => match grantWriteCall::abi_decode(input) {
-            Ok(call) => code(grant_write(storage, call.target, call.account)?),
+            Ok(call) => code(grant_write(env, call.target, call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(revokeWriteCall::SELECTOR) => match revokeWriteCall::abi_decode(input) {
-            Ok(call) => code(revoke_write(storage, call.target, call.account)?),
+            Ok(call) => code(revoke_write(env, call.target, call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(queryPermissionCall::SELECTOR) => match queryPermissionCall::abi_decode(input) {
@@ -111,7 +111,9 @@ fn by_name(governance: &Governance, storage: &mut Storage<'_, '_>, name: &str) -
     }
 }
 
-fn grant_write(storage: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, ContractError> {
+fn grant_write(env: &mut Call<'_, '_>, contract: Address, account: Address) -> Result<i32, ContractError> {
+    let is_manager = managers::is_call_of_manager(env, contract)?;
+    let storage = &mut env.storage();
     let table = Table::contract(contract);
     if table.has(storage, account)? {
         return Ok(ROW_EXISTS);
@@ -120,19 +122,22 @@ fn grant_write(storage: &mut Storage<'_, '_>, contract: Address, account: Addres
         return Ok(NO_CONTRACT);
     }
     let is_full = table.len(storage)? >= ROWS_OF_A_CONTRACT;
-    if !managers::signer_may_manage(storage, contract)? || is_full {
+    // A new contract can still be destroyed, and the next contract at its address would inherit the list.
+    if !is_manager || is_full || storage.is_new(contract)? {
         return Ok(NO_PERMISSION);
     }
     table.insert(storage, account)?;
     Ok(DONE)
 }
 
-fn revoke_write(storage: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, ContractError> {
+fn revoke_write(env: &mut Call<'_, '_>, contract: Address, account: Address) -> Result<i32, ContractError> {
+    let is_manager = managers::is_call_of_manager(env, contract)?;
+    let storage = &mut env.storage();
     let table = Table::contract(contract);
     if !table.has(storage, account)? {
         return Ok(ROW_MISSING);
     }
-    if !managers::signer_may_manage(storage, contract)? {
+    if !is_manager {
         return Ok(NO_PERMISSION);
     }
     table.remove(storage, account)?;

@@ -148,12 +148,11 @@ fn a_freeze_counts_for_the_next_transaction_of_its_block() {
 #[test]
 fn a_freeze_that_is_reverted_never_was() {
     let mut chain = Chain::new();
-    let contract = chain.deploy(sender(7), STORE);
-    let caller = chain.deploy(sender(7), &proxy(LIFE_CYCLE));
+    let contract = chain.deploy(sender(7), &proxy(LIFE_CYCLE));
     // The proxy reverts because the word at 64 is not zero.
     let input = [freeze(contract), vec![1; 60]].concat();
-    assert_eq!(chain.call(sender(7), caller, input).0, status::REVERT);
-    assert_eq!(chain.call(sender(8), contract, words(&[1, 2])).0, status::OK);
+    assert_eq!(chain.call(sender(7), contract, input).0, status::REVERT);
+    assert_eq!(chain.call(sender(8), contract, freeze(contract)).0, status::OK);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A seat's authority counts only where its account is the caller (ADR 0068).
+//! Seats and managers lend no authority to other contracts that they call (ADR 0068).
 
 use alloy_primitives::{I256, hex};
 use alloy_sol_types::{SolCall, SolValue};
@@ -136,15 +136,13 @@ fn manager_acts_through_the_managed_contract_and_no_other() {
 }
 
 #[test]
-fn managers_proofs_and_reads_pass_through_a_contract() {
+fn proofs_and_reads_pass_through_a_contract() {
     let mut chain = Chain::new();
-    let [relay, contract] = [RELAY, STORE].map(|code| chain.deploy(sender(7), code));
+    let relay = chain.deploy(sender(7), RELAY);
     let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), chain.height, &BLOCK, 1);
     let proof = alive_call(&node(1), chain.height, BLOCK, 1, &key(1).sign(&digest));
     let mut relayed = |to, input: &[u8]| code(&mut chain, 7, Some(relay), to, input);
     assert!(relayed(GOVERNANCE, &proof) >= 0);
-    assert_eq!(relayed(PERMISSION, &grant_write(contract, sender(9))), 1);
-    assert_eq!(relayed(LIFE_CYCLE, &freeze(contract)), 1);
     assert_eq!(
         relayed(CHAIN_GOVERNANCE, &Committee::queryThresholdCall {}.abi_encode()),
         50

@@ -4,7 +4,7 @@ use alloy_primitives::hex;
 use althing_execution::{LIFE_CYCLE, PERMISSION, decode_revert_reason, execute_block, status};
 use althing_types::{Address, Bytes};
 
-use super::lifecycle::freeze;
+use super::lifecycle::{freeze, grant};
 use super::permission::grant_write;
 use super::support::*;
 use super::system::Chain;
@@ -108,9 +108,9 @@ fn nested_calls_are_static_too() {
 #[test]
 fn system_contract_changes_nothing_for_a_restricted_caller() {
     let mut chain = Chain::new();
-    let own = chain.deploy(sender(READER), STORE);
     let contract = restricted(&mut chain, &requiring(CALL, LIFE_CYCLE));
-    assert_refused(&mut chain, contract, freeze(own), status::REVERT);
+    assert_eq!(chain.code(7, LIFE_CYCLE, grant(contract, sender(READER))), 1);
+    assert_refused(&mut chain, contract, freeze(contract), status::REVERT);
 }
 
 #[test]
