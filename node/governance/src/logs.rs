@@ -35,6 +35,21 @@ pub fn subject_name(subject: &Subject) -> String {
     }
 }
 
+/// Parses the subject of a `Withdrawn` event. This is the inverse of [`subject_name`].
+pub fn parse_subject(text: &str) -> Option<Subject> {
+    Some(match text.split_once(' ') {
+        Some(("node", node)) => Subject::Node(node.parse().ok()?),
+        Some(("seat", account)) => Subject::Seat(account.parse().ok()?),
+        None if text == "threshold" => Subject::Threshold,
+        Some(("configuration", key)) => Subject::Config(key.to_owned()),
+        Some(("operator", account)) => Subject::Operator(account.parse().ok()?),
+        Some(("account", account)) => Subject::Account(account.parse().ok()?),
+        Some(("permission", permission)) => Subject::Permission(permission.parse().ok()?),
+        Some(("access", rule)) => Subject::Access(rule.parse().ok()?),
+        _ => return None,
+    })
+}
+
 /// For each node that was removed from a group, the accounts that voted for its removal.
 pub type Removals = BTreeMap<NodeId, BTreeSet<Address>>;
 
@@ -82,6 +97,23 @@ mod tests {
     use alloy_primitives::keccak256;
 
     use super::*;
+
+    #[test]
+    fn every_subject_is_parsed_from_its_name() {
+        let account = Address::repeat_byte(0xab);
+        for subject in [
+            Subject::Node("07".repeat(64).parse().unwrap()),
+            Subject::Seat(account),
+            Subject::Threshold,
+            Subject::Config("tx_count_limit".into()),
+            Subject::Operator(account),
+            Subject::Account(account),
+            Subject::Permission("send".parse().unwrap()),
+            Subject::Access(crate::AccessRule::manager(Address::ZERO, account)),
+        ] {
+            assert_eq!(parse_subject(&subject_name(&subject)), Some(subject));
+        }
+    }
 
     #[test]
     fn removal_omits_withdrawn_votes_and_other_changes() {

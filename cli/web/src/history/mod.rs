@@ -5,7 +5,7 @@ mod events;
 mod read;
 
 use althing_cli::status::GroupState;
-use althing_governance::{ChangeId, ChangeRequest};
+use althing_governance::{AccessRule, ChangeId, ChangeRequest, Subject, logs};
 use maud::{Markup, html};
 
 pub(crate) use events::{GovernanceEvent, Record, quantity, records};
@@ -200,23 +200,42 @@ fn describe(cx: &Context, excerpt: &Excerpt, event: &GovernanceEvent) -> (Tone, 
     }
 }
 
-fn withdrawn(cx: &Context, subject: &str) -> Markup {
-    let text = match subject.split_once(' ') {
-        Some(("node", id)) => id
-            .parse()
-            .ok()
-            .map(|id| t!(cx, "The role of {it}", "{it} 的角色", it = cx.status.node_label(&id))),
-        Some(("seat", it)) => it
-            .parse()
-            .ok()
-            .map(|it| t!(cx, "The seat of {it}", "{it} 的席位", it = change::account(cx, &it))),
-        Some((kind @ ("operator" | "account"), it)) => it
-            .parse()
-            .ok()
-            .map(|it| format!("{kind} {}", cx.status.index.names().agency(&it))),
-        _ => None,
+/// Describes the subject of a withdrawn vote. A subject that this version does not know is shown as the chain wrote it.
+fn withdrawn(cx: &Context, name: &str) -> Markup {
+    let Some(subject) = logs::parse_subject(name) else {
+        return html! { code { (name) } };
     };
-    html! { @if let Some(text) = text { (text) } @else { code { (subject) } } }
+    let named = |it| change::account(cx, &it);
+    let text = match subject {
+        Subject::Node(id) => t!(cx, "The role of {it}", "{it} 的角色", it = cx.status.node_label(&id)),
+        Subject::Seat(it) => t!(cx, "The seat of {it}", "{it} 的席位", it = named(it)),
+        Subject::Threshold => t!(cx, "The voting threshold", "投票阈值"),
+        Subject::Config(key) => t!(cx, "The setting {key}", "配置项 {key}"),
+        Subject::Operator(it) => t!(cx, "Whether {it} is an operator", "{it} 是否为运维账户", it = named(it)),
+        Subject::Account(it) => t!(
+            cx,
+            "Whether account {it} is frozen",
+            "是否冻结账户 {it}",
+            it = named(it)
+        ),
+        Subject::Permission(permission) => t!(cx, "The permission {permission}", "{permission} 权限"),
+        Subject::Access(AccessRule::Frozen { contract }) => {
+            t!(cx, "Whether contract {contract} is frozen", "是否冻结合约 {contract}")
+        }
+        Subject::Access(AccessRule::Manager { contract, account }) => t!(
+            cx,
+            "Whether {it} manages contract {contract}",
+            "{it} 是否为合约 {contract} 的管理员",
+            it = named(account)
+        ),
+        Subject::Access(AccessRule::Writer { table, account }) => t!(
+            cx,
+            "Whether {it} is a writer of table {table}",
+            "{it} 对表 {table} 的写权限",
+            it = named(account)
+        ),
+    };
+    html! { (text) }
 }
 
 #[cfg(test)]
