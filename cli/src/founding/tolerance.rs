@@ -94,7 +94,7 @@ pub(super) fn after_joining(
     let unknown =
         |why: &str| format!("It is not known what one agency can do alone once {agency} has joined {group}: {why}.");
     if let Some(why) = unresolved.first() {
-        return Some(unknown(why));
+        return Some(unknown(&why.to_string()));
     }
     let state = status.and_then(|it| it.groups.iter().find(|it| it.label() == *group));
     let Some(chain) = state.and_then(|it| it.chain.as_ref()) else {

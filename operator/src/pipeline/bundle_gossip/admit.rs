@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use althing_types::Address;
 
-use super::{is_agency, is_node, is_plain, pinned_key, renewals, root_of};
+use super::{is_agency, is_node, pinned_key, renewals, root_of};
 use crate::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
 use crate::controller::attestation::{self, Baseline, FIELD, Statement};
 use crate::controller::certificate::Certificate;
