@@ -112,6 +112,25 @@ pub fn effective_account(external: &ExternalAgency) -> Option<Address> {
     accounts_in(external).first().copied()
 }
 
+/// Checks that an external agency keeps the governance account that is `known` for it, if there is one.
+///
+/// # Errors
+///
+/// Fails if its manifest names another account anywhere. The agency would keep its seats under the old account, and
+/// could ask for further ones under the same name.
+pub fn check_account_unchanged(known: Option<Address>, external: &ExternalAgency) -> Outcome<()> {
+    let Some(known) = known else { return Ok(()) };
+    let Some(other) = accounts_in(external).into_iter().find(|it| *it != known) else {
+        return Ok(());
+    };
+    let accepted = format!("{known:#x}, because an agency's account never changes");
+    Err(Hold::field(
+        "spec.external.governanceAccount",
+        format!("{other:#x}"),
+        &accepted,
+    ))
+}
+
 /// Returns the governance accounts named in an agency's manifest field, certificate and signing request. For an honest
 /// agency they are all equal.
 fn accounts_in(external: &ExternalAgency) -> Vec<Address> {

@@ -290,23 +290,21 @@ fn renewed_agency_certificate_needs_no_manifest() {
     assert_eq!(renewed.certificate, a.status("Agency/b").facts.certificate);
 }
 
-/// The serial number of the certificates that [`offer_renewal`] issues.
+/// The serial number of the certificates that [`reissue`] issues.
 const OFFERED_SERIAL: [u8; 16] = [0x55; 16];
 
-/// Lets the registrar gossip a renewal of B's certificate, after `alter` has changed it. Returns that certificate.
-fn offer_renewal(a: &mut Home, b: &mut Home, alter: fn(&mut CertificateOrder)) -> String {
-    let present = inspect::first(&b.status("Agency/b").facts.certificate.unwrap()).unwrap();
+/// Lets the registrar issue an agency's certificate again, with the changes of `alter`.
+fn reissue(a: &mut Home, agency: &str, alter: impl FnOnce(&mut CertificateOrder)) -> String {
+    let present = inspect::first(&a.status(&format!("Agency/{agency}")).facts.certificate.unwrap()).unwrap();
     let root = a.status("Consortium/trade").facts.trusted.remove(0);
-    let mut bundle = a.bundle("a");
     let (issuer, key) = a
         .edge
         .keys
         .iter()
         .find(|(owner, _)| matches!(owner, Identity::ChainCa(_)))
         .unwrap();
-    let name = AgencyName::new("b").unwrap();
     let mut order = CertificateOrder {
-        subject: Identity::AgencyCa(name.clone()),
+        subject: Identity::AgencyCa(AgencyName::new(agency).unwrap()),
         issuer: issuer.clone(),
         profile: Profile {
             role: pki::Role::Agency,
@@ -326,7 +324,14 @@ fn offer_renewal(a: &mut Home, b: &mut Home, alter: fn(&mut CertificateOrder)) -
         certificate: Some(&root),
     };
     let mut entropy = |bytes: &mut [u8]| bytes.copy_from_slice(&OFFERED_SERIAL);
-    let offered = pki::issue(&order, &present.key().unwrap(), &issuer, &mut entropy).unwrap();
+    pki::issue(&order, &present.key().unwrap(), &issuer, &mut entropy).unwrap()
+}
+
+/// Lets the registrar gossip a renewal of B's certificate, after `alter` has changed it. Returns that certificate.
+fn offer_renewal(a: &mut Home, b: &mut Home, alter: fn(&mut CertificateOrder)) -> String {
+    let offered = reissue(a, "b", alter);
+    let name = AgencyName::new("b").unwrap();
+    let mut bundle = a.bundle("a");
     let mut contents: Contents = serde_json::from_str(&bundle.body).unwrap();
     contents.issued.insert(name, offered.clone());
     bundle.body = serde_json::to_string(&contents).unwrap();
@@ -439,6 +444,29 @@ fn account_is_pinned_when_only_the_certificate_names_it() {
             .is_some_and(|it| it.contains("another governance account")),
         "{status:?}"
     );
+}
+
+#[test]
+fn registrar_cannot_certify_a_second_account_for_itself() {
+    let (mut a, mut b) = acquainted();
+    let first = b.status("Agency/a").facts.governance_account;
+    let name = AgencyName::new("a").unwrap();
+    let kind = a.edge.keys[&Identity::Governance(name.clone())].kind();
+    let second_key = pki::PrivateKey::generate(kind, &mut |bytes| bytes.fill(7)).unwrap();
+    let authority = Identity::AgencyCa(name);
+    let ca_key = a.edge.keys[&authority].public();
+    let proof = pki::governance_proof::sign(&second_key, &ca_key).unwrap();
+    let second = pki::governance_proof::signer(&proof, &ca_key);
+    let certificate = reissue(&mut a, "a", |order| order.profile.governance_account = second);
+    let mut external = json!({"certificate": certificate, "governanceProof": proof});
+    let typed = serde_json::from_value(external.clone()).unwrap();
+    let message = Statement::agency("a", "trade", &typed).unsigned(50).message;
+    let signed = signature::sign(&a.edge.keys[&authority], &message).unwrap();
+    external["attestation"] = json!({"sequence": 50, "signature": alloy_primitives::hex::encode(signed)});
+    b.put("Agency", "a", json!({"consortium": "trade", "external": external}));
+    let status = b.status("Agency/a");
+    assert_eq!(status.facts.governance_account, first);
+    assert!(format!("{status:?}").contains("account never changes"), "{status:?}");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use althing_operator::controller::Hold;
 use althing_operator::controller::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
-use althing_operator::controller::claims::Claims;
+use althing_operator::controller::claims::{Claims, check_account_unchanged, effective_account};
 use althing_operator::controller::node::external_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
@@ -119,6 +119,10 @@ impl Checks<'_> {
         let certified = certificate.as_ref().and_then(|(_, facts)| facts.governance_account);
         let key = certificate.and_then(|(_, facts)| facts.key());
         check_same_key(known, key, &mut found);
+        let account = known.and_then(|known| effective_account(known.spec.external.as_ref()?));
+        if let Err(hold) = check_account_unchanged(account, external) {
+            found.add_obstacle(hold);
+        }
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
         // An agency that has no certificate yet cannot attest anything. The registrar authenticates its signing request
         // out of band instead, by comparing the fingerprint.

@@ -13,7 +13,7 @@ use super::ValidatedAgency;
 use super::plan::{AgencyFacts, Orders, agency_profile, check_under_chain, kept_certificate, within_dates};
 use crate::controller::attestation::{self, Baseline, Statement};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
-use crate::controller::claims::Claims;
+use crate::controller::claims::{Claims, check_account_unchanged};
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::AgencyName;
@@ -155,6 +155,7 @@ fn check_attested(
         attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
         attestation::check_account(external, certificate.facts.governance_account, key)?;
     }
+    check_account_unchanged(known.and_then(known_account), external)?;
     attestation::check_genesis(&external.genesis, key)?;
     let owner = |node: &str| Some(ctx.manifests.nodes.get(node)?.spec.agency.as_str());
     attestation::check_requests(agency.name.as_str(), &external.requests, key, owner)
@@ -162,6 +163,14 @@ fn check_attested(
 
 fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
     Certificate::read(known.certificate.as_deref()?).ok()
+}
+
+/// Returns the last accepted governance account. The one in the certificate comes first, because it is signed.
+fn known_account(known: &StatusFacts) -> Option<Address> {
+    known_certificate(known)?
+        .facts
+        .governance_account
+        .or(known.governance_account)
 }
 
 /// Returns the last accepted data of an agency from another namespace, whose manifest was refused for the reason
@@ -175,9 +184,7 @@ pub(super) fn in_force(
 ) -> Outcome<AgencyFacts> {
     let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let certificate = known.and_then(known_certificate);
-    // The account in the certificate is signed by the chain key; the one in the status is not signed at all.
-    let account = certificate.as_ref().and_then(|it| it.facts.governance_account);
-    let account = account.or_else(|| known?.governance_account);
+    let account = known.and_then(known_account);
     let (Some(certificate), Some(governance_account)) = (certificate, account) else {
         return Err(hold);
     };

@@ -40,7 +40,7 @@ pub fn small_group_note(tolerance: &AgencyTolerance) -> Option<&'static str> {
     match tolerance.agencies {
         _ if !tolerance.unavoidable.contains(&Power::Stop) => None,
         2 => Some("Two agencies cannot tolerate each other's failure, however many nodes they run."),
-        3 => Some("Three agencies are too few to tolerate the failure of any one of them: that takes four."),
+        3 => Some("Three agencies are too few to tolerate the failure of each of them: that takes four."),
         _ => None,
     }
 }
