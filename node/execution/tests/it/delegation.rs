@@ -14,6 +14,7 @@ use althing_execution::{
     decode_revert_reason, estimate_gas, execute_block, is_replay_protected, status,
 };
 use althing_governance::abi::aliveCall;
+use althing_governance::fisco_abi::Cns;
 use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::genesis::EvmHash;
 use althing_types::permissions::Permission;
@@ -375,6 +376,16 @@ fn destroyed_contract_leaves_no_write_list() {
     );
     assert_eq!(chain.state.account(&contract).unwrap(), None);
     assert_eq!(chain.slots(PERMISSION), 0);
+}
+
+#[test]
+fn delegated_account_gets_no_table_right_from_its_caller() {
+    // Passes the input to 0x1004, and returns the result.
+    let (mut chain, delegate) = delegated(&hex!("365f5f37 60205f365f5f6110045af1 60205ff3"));
+    chain.agree(PERMISSION, &insert("_sys_cns_", &sender(7).to_string()));
+    let name = Cns::insertCall::new(("Shop".into(), "1".into(), place(1).to_string(), String::new()));
+    assert_eq!(chain.code(7, owner(), name.abi_encode()), -50_000);
+    assert_eq!(chain.code(7, delegate, name.abi_encode()), 1);
 }
 
 #[test]

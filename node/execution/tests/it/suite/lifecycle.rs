@@ -1,6 +1,6 @@
 //! 0x1007: who freezes contracts.
 
-use alloy_primitives::I256;
+use alloy_primitives::{I256, hex};
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_execution::{LIFE_CYCLE, PERMISSION, status};
 use althing_governance::{AccessRule, Subject, abi};
@@ -51,15 +51,34 @@ impl Chain {
 }
 
 #[test]
-fn deployer_is_first_manager_even_through_a_factory() {
+fn only_a_manager_of_a_create2_factory_manages_what_it_creates() {
     let mut chain = Chain::new();
     let factory = chain.deploy(sender(7), FACTORY);
-    assert_eq!(chain.managers(factory), (0, vec![sender(7)]));
-    let init = init_code(STORE);
-    let input = [&word(1)[..], &init].concat();
-    assert_eq!(chain.call(sender(8), factory, input).0, status::OK);
-    let made = created2(factory, word(1), &init);
-    assert_eq!(chain.managers(made), (0, vec![sender(8)]));
+    // The constructor creates a child with CREATE, and returns one byte of code.
+    let init = [
+        &hex!("6b")[..],
+        &init_code(DESTROYER)[..],
+        &hex!("5f52 600c60145ff0 60015ff3")[..],
+    ]
+    .concat();
+    for (by, managers) in [(7_u8, vec![sender(7)]), (8, vec![])] {
+        let salt = word(by.into());
+        assert_eq!(
+            chain.call(sender(by), factory, [&salt[..], &init].concat()).0,
+            status::OK
+        );
+        let made = created2(factory, salt, &init);
+        assert_eq!(chain.managers(made), (0, managers.clone()));
+        assert_eq!(chain.managers(created_by(made, 1)), (0, managers));
+    }
+}
+
+#[test]
+fn any_signer_manages_what_a_factory_makes_with_create() {
+    let mut chain = Chain::new();
+    let factory = chain.deploy(sender(7), &hex!("365f5f37 365f5ff0"));
+    assert_eq!(chain.call(sender(8), factory, init_code(STORE)).0, status::OK);
+    assert_eq!(chain.managers(created_by(factory, 1)), (0, vec![sender(8)]));
 }
 
 #[test]
@@ -70,7 +89,7 @@ fn a_creation_that_is_reverted_leaves_no_manager() {
     // The proxy reverts because the word at 64 is not zero.
     let caller = chain.deploy(sender(7), &proxy(factory));
     let input = [&word(1)[..], &init_code(&[0xfe; 90])].concat();
-    assert_eq!(chain.call(sender(8), caller, input).0, status::REVERT);
+    assert_eq!(chain.call(sender(7), caller, input).0, status::REVERT);
     assert_eq!(chain.slots(LIFE_CYCLE), slots + 2);
     // Nor one that leaves no code.
     let (status, _, executed) = chain.transact(sender(8), None, vec![0]);
@@ -269,9 +288,9 @@ fn a_contract_has_at_most_32_managers() {
 fn a_view_that_would_write_is_refused() {
     let mut chain = Chain::new();
     // STATICCALL(LIFE_CYCLE, all of calldata), and its success as a word.
-    let mut code = alloy_primitives::hex!("365f5f375f5f365f73").to_vec();
+    let mut code = hex!("365f5f375f5f365f73").to_vec();
     code.extend_from_slice(LIFE_CYCLE.as_slice());
-    code.extend_from_slice(&alloy_primitives::hex!("5afa5f5260205ff3"));
+    code.extend_from_slice(&hex!("5afa5f5260205ff3"));
     let contract = chain.deploy(sender(7), &code);
     let (_, output, _) = chain.call(sender(7), contract, freeze(contract));
     assert_eq!(&output[..], word(0));

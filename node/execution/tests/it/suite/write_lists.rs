@@ -145,3 +145,20 @@ fn list_of_a_library_does_not_cover_contracts_that_borrow_its_code() {
     assert_eq!(chain.call(sender(READER), borrower, words(&[1, 2])).0, status::OK);
     assert_eq!([borrower, library].map(|contract| chain.slots(contract)), [1, 0]);
 }
+
+#[test]
+fn payee_of_a_writer_cannot_write_even_through_a_listed_contract() {
+    let mut chain = Chain::new();
+    let till = restricted(&mut chain, DESTROYER);
+    let controller = chain.deploy(sender(7), &requiring(CALL, till));
+    assert_eq!(chain.code(7, PERMISSION, grant_write(till, controller)), 1);
+    for (opcode, target) in [(CALL, till), (CALL, controller), (DELEGATECALL, controller)] {
+        let payee = chain.deploy(sender(6), &requiring(opcode, target));
+        let (status, output) = pay(&mut chain, WRITER, |from| Tx::call(from, 0, payee, vec![]));
+        assert_eq!(status, status::REVERT);
+        let message = decode_revert_reason(&output).unwrap();
+        assert!(message.contains(&format!("came through {payee:#x}")), "{message}");
+    }
+    assert_eq!(chain.call(sender(READER), controller, vec![]).0, status::REVERT);
+    assert_eq!(chain.call(sender(WRITER), controller, vec![]).0, status::OK);
+}

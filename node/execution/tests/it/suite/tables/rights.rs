@@ -95,3 +95,31 @@ fn contract_s_write_rule_covers_the_tables_that_it_writes() {
     tables.signer = sender(7);
     assert_eq!(tables.code(&with_handles([insert_entry("k")])), 1);
 }
+
+#[test]
+fn contract_that_the_signer_did_not_address_must_be_listed() {
+    let mut tables = closed("t");
+    tables.signer = sender(7);
+    let inner = tables.chain.deploy(sender(6), SCRIPT);
+    let write = script(&[insert("k", "{}")]);
+    let detour = script(&[(tables.script, write.clone())]);
+    for input in [write.clone(), detour] {
+        assert_eq!(tables.code(&with_handles([(inner, input)])), -50_000);
+    }
+    tables.chain.agree(PERMISSION, &grant("t", &inner.to_string()));
+    assert_eq!(tables.code(&with_handles([(inner, write)])), 1);
+}
+
+#[test]
+fn payee_of_a_writer_cannot_write_to_a_table() {
+    let mut tables = closed("t");
+    // Passes the code after these 23 bytes to 0x1002, and returns the result.
+    let code = hex!("60173803 8060175f37 60205f825f5f6110025af1 595ff3");
+    let payee = tables
+        .chain
+        .deploy(sender(6), &[&code[..], &insert("k", "{}").1[..]].concat());
+    for (input, expected) in [(vec![], -50_000), (vec![1], 1)] {
+        let (_, output, _) = tables.chain.call(sender(7), payee, input);
+        assert_eq!(output[..32], int(expected).to_be_bytes::<32>());
+    }
+}
