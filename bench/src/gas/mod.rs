@@ -191,13 +191,13 @@ fn transaction(
 }
 
 /// The state of block 0 with rules of rights, so that every call and write is measured with its check.
-fn state_with_rights(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeSet> {
+fn state_with_rights(genesis: &Genesis, rules: &Rules, cases: &[Case]) -> anyhow::Result<ChangeSet> {
     let mut changes = genesis_changes(genesis, B256::ZERO);
     let folder = tempfile::tempdir()?;
     let suite = Arc::new(StandardSuite);
     let scratch = Ledger::open_or_create(folder.path(), genesis, &changes, sealer()?, suite, &RocksDb::default())?;
     let transactions = (0..)
-        .zip(rights::preparation())
+        .zip(rights::preparation(cases))
         .map(|(nonce, (to, input))| transaction(genesis, nonce, to, input, genesis.gas_limit));
     let transactions = transactions.collect::<anyhow::Result<Vec<_>>>()?;
     // A rule counts from the block after the one that made it.
@@ -225,7 +225,7 @@ impl Fixture {
         let sealer = sealer()?;
         let genesis = genesis(state)?;
         let rules = Rules::of_genesis(&genesis, Arc::clone(&suite))?;
-        let mut changes = state_with_rights(&genesis, &rules)?;
+        let mut changes = state_with_rights(&genesis, &rules, cases)?;
         tables::add_rows(&genesis, &rules, &mut changes, tables::ROWS)?;
         for (number, case) in cases.iter().enumerate() {
             let code_hash = keccak256(&case.code);

@@ -2,16 +2,18 @@
 
 use alloy_primitives::{Address, TxKind, U256, hex, keccak256};
 
-use super::SENDER;
 use super::code::Case;
+use super::{SENDER, address};
 
 /// The contracts of [`preparation`], by the nonce that creates each.
 const FROZEN: u64 = 0;
 const WRITABLE: u64 = 1;
 const FORBIDDEN: u64 = 2;
+/// The case whose contract must be a writer of [`WRITABLE`].
+const GRANTED: &str = "rights: SSTORE, granted";
 
 /// Targets and inputs of the transactions that make the rules.
-pub(super) fn preparation() -> Vec<(TxKind, Vec<u8>)> {
+pub(super) fn preparation(cases: &[Case]) -> Vec<(TxKind, Vec<u8>)> {
     let writes = Case::new("SSTORE", &[], &hex!("5a5f55")).code;
     // Returns the code after these eleven bytes.
     let creation = (TxKind::Create, [&hex!("600b380380600b5f395ff3")[..], &writes].concat());
@@ -27,6 +29,8 @@ pub(super) fn preparation() -> Vec<(TxKind, Vec<u8>)> {
         grant(WRITABLE, SENDER),
         grant(FORBIDDEN, Address::repeat_byte(1)),
     ]);
+    let writer = cases.iter().position(|case| case.name == GRANTED);
+    transactions.extend(writer.map(|number| grant(WRITABLE, address(number))));
     transactions
 }
 
@@ -46,7 +50,7 @@ pub(super) fn cases() -> [Case; 3] {
     };
     [
         calls("rights: CALL that is frozen", FROZEN, is_refused),
-        calls("rights: SSTORE, granted", WRITABLE, succeeds),
+        calls(GRANTED, WRITABLE, succeeds),
         calls("rights: SSTORE, refused", FORBIDDEN, is_refused),
     ]
 }

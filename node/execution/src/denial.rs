@@ -55,6 +55,11 @@ pub(crate) enum DenialReason {
         /// The contract that has the list.
         contract: Address,
     },
+    /// Like `Write`, but the list has the signer, and lacks an account through which the call came.
+    #[error(
+        "the call to contract {contract:#x} came through {caller:#x}, which is not one of its writers; call the contract directly, or have one of its managers add that address if it is trusted (grantWrite of 0x1005)"
+    )]
+    WriteThrough { caller: Address, contract: Address },
     /// A FISCO-format transaction or call sent input to an address without code. Inner calls are not checked for this.
     #[error("there is no contract at {0:#x}; check the address and the group")]
     NoContract(Address),
@@ -67,9 +72,11 @@ impl DenialReason {
             Self::Account(_) => status::ACCOUNT_FROZEN,
             Self::NoContract(_) => status::CALL_ADDRESS_ERROR,
             Self::Contract(_) => status::CONTRACT_FROZEN,
-            Self::Deployment(_) | Self::Unlisted(..) | Self::NoFactory { .. } | Self::Write { .. } => {
-                status::PERMISSION_DENIED
-            }
+            Self::Deployment(_)
+            | Self::Unlisted(..)
+            | Self::NoFactory { .. }
+            | Self::Write { .. }
+            | Self::WriteThrough { .. } => status::PERMISSION_DENIED,
         }
     }
 
@@ -118,6 +125,10 @@ mod tests {
                 creator: contract,
             },
             DenialReason::Write { account, contract },
+            DenialReason::WriteThrough {
+                caller: account,
+                contract,
+            },
         ];
         let messages = all.map(|reason| reason.to_string().replace(&format!("{account:#x}"), "A"));
         assert_eq!(
@@ -128,7 +139,8 @@ mod tests {
                 "account A may not deploy contracts; a vote of the committee (grantOperator of 0x1008, or insert of _sys_tables_ at 0x1005) can permit it",
                 "account A may not send: permission send of this group does not admit it; a vote of the committee or an administrator of the permission can add it",
                 "account A may not deploy, and contract A is no factory in permission deploy of this group; a vote of the committee can add either",
-                "account A may not write to contract A, pay it, or make it send coins, emit events or change other contracts; one of its managers can permit it (grantWrite of 0x1005)"
+                "account A may not write to contract A, pay it, or make it send coins, emit events or change other contracts; one of its managers can permit it (grantWrite of 0x1005)",
+                "the call to contract A came through A, which is not one of its writers; call the contract directly, or have one of its managers add that address if it is trusted (grantWrite of 0x1005)"
             ]
         );
     }

@@ -187,7 +187,7 @@ fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
 }
 
 /// Computes a new contract's address with the group's hash function, because revm would always use Keccak-256. Also
-/// counts the work (metered execution time) for the initialisation code.
+/// counts the work (metered execution time) for the initialisation code, and decides on the first manager.
 fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
     let hash = host.chain.hash;
     let creator = creation.caller();
@@ -202,11 +202,14 @@ fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Resul
         }
         CreateScheme::Custom { address } => address,
     };
+    let is_create2 = matches!(creation.scheme(), CreateScheme::Create2 { .. });
+    let is_managed = system::signer_manages_creation(host, creator, is_create2).map_err(TransactError::State)?;
+    host.chain.creations.insert(address, is_managed);
     creation.set_scheme(CreateScheme::Custom { address });
     Ok(())
 }
 
-/// After a successful creation, sets the contract's code hash with the group's hash function, and records the signer as
+/// After a successful creation, sets the contract's code hash with the group's hash function, and records
 /// its first manager (an account that may freeze it).
 fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
     let FrameResult::Create(created) = result else {

@@ -38,6 +38,10 @@ pub(crate) struct HostContext<'a> {
     pub(crate) refused: Option<(DenialReason, usize)>,
     /// The denial that applies inside a call which a contract's list of writers has made static, and that call's depth.
     pub(crate) read_only: Option<(DenialReason, usize)>,
+    /// The accounts through which the most recently started frame was reached, one per depth, from the signer on.
+    pub(crate) callers: Vec<Address>,
+    /// Whether the signer becomes the manager, for each contract that this transaction has begun to create.
+    pub(crate) creations: HashMap<Address, bool>,
     /// Whether the sender's permission `send` must be checked. This is true for a signed transaction in a group that
     /// restricts sending.
     pub(crate) checks_sender: bool,
@@ -65,7 +69,7 @@ pub(crate) struct HostContext<'a> {
     /// execution, where it is lower.
     pub(crate) memory_bytes_max: usize,
     /// The cached storage slot numbers for permission checks. Neither this cache nor `outputs` needs a size limit: each
-    /// entry requires a cold access to a contract, and a transaction can afford only so many.
+    /// entry costs about as much work as a cold access, and a transaction can afford only so many.
     pub(crate) slots: SlotCache,
     outputs: HashMap<DenialReason, Bytes>,
 }
@@ -86,6 +90,8 @@ impl<'a> HostContext<'a> {
             denied: None,
             refused: None,
             read_only: None,
+            callers: Vec::new(),
+            creations: HashMap::default(),
             checks_sender: false,
             revert_status: status::REVERT,
             is_fisco: false,
@@ -109,6 +115,7 @@ impl<'a> HostContext<'a> {
         self.denied = None;
         self.refused = None;
         self.read_only = None;
+        self.creations = HashMap::default();
         self.revert_status = status::REVERT;
         self.handles = Handles::default();
         self.meter = Meter::new(work);

@@ -17,7 +17,7 @@ use crate::{InvalidReason, prices, system};
 
 /// Returns the reason to deny a call or creation, if any. The signer's permissions apply at every call depth.
 ///
-/// A call to a contract whose list of writers lacks the signer is turned into a static call.
+/// A call to a contract whose list of writers lacks the signer, or an account in between, becomes a static call.
 pub(crate) fn check_frame(
     host: &mut Host<'_>,
     frame: &mut FrameInit,
@@ -25,6 +25,8 @@ pub(crate) fn check_frame(
 ) -> Result<Option<DenialReason>, StateError> {
     // Earlier frames at this depth or deeper have ended.
     host.chain.read_only.take_if(|(_, depth)| *depth >= frame.depth);
+    host.chain.callers.truncate(frame.depth);
+    host.chain.callers.extend(caller_of(&frame.frame_input));
     // The transaction's authorisations were refused.
     if frame.depth == 0 && host.chain.denied.is_some() {
         return Ok(host.chain.denied);
@@ -91,6 +93,26 @@ pub(crate) fn check_frame(
     }
 }
 
+/// Returns the account that starts a frame.
+fn caller_of(frame: &FrameInput) -> Option<Address> {
+    match frame {
+        // DELEGATECALL hands on the previous `msg.sender`, which would hide the account that borrows the code.
+        FrameInput::Call(inputs) if inputs.target_address != inputs.bytecode_address => Some(inputs.target_address),
+        FrameInput::Call(inputs) => Some(inputs.caller),
+        FrameInput::Create(inputs) => Some(inputs.caller()),
+        FrameInput::Empty => None,
+    }
+}
+
+/// Returns the contract whose code the signer chose to run: the one that the transaction deploys, or calls with input.
+/// A plain payment chooses no code, and a delegated account can change its code at any time.
+pub(crate) fn chosen_contract(host: &Host<'_>) -> Option<Address> {
+    match host.tx.kind.to() {
+        None => host.chain.callers.get(1).copied(),
+        Some(to) => (!host.tx.data.is_empty() && delegate_of(host, to).is_none()).then_some(*to),
+    }
+}
+
 /// Returns the contract to which `account` delegates (EIP-7702), if any. The account's code must already be loaded, as
 /// a callee's is.
 fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
@@ -98,7 +120,7 @@ fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
     account.info.code.as_ref()?.eip7702_address()
 }
 
-/// Makes a call static if the called contract's list of writers lacks the signer. Returns the reason to deny the call if
+/// Makes a call static if the called contract's list of writers refuses it. Returns the reason to deny the call if
 /// it also sends value, which a static call cannot do.
 fn apply_write_list(
     host: &mut Host<'_>,
@@ -110,12 +132,10 @@ fn apply_write_list(
     if !host.chain.has_write_rules || inputs.is_static || contract != inputs.bytecode_address {
         return Ok(None);
     }
-    let account = host.tx.caller();
     let height = host.block.number().saturating_to();
-    if system::may_write(host, contract, account, height)? {
+    let Some(denied) = system::check_writers(host, contract, height)? else {
         return Ok(None);
-    }
-    let denied = DenialReason::Write { account, contract };
+    };
     if inputs.transfers_value() {
         return Ok(Some(denied));
     }

@@ -78,6 +78,12 @@ impl Table {
         })
     }
 
+    /// Returns whether everyone may write at `height`, because the list is empty or not yet in effect.
+    pub(super) fn is_open<W: StorageReader>(self, storage: &mut W, height: u64) -> Result<bool, W::Error> {
+        let head = self.head(storage)?;
+        Ok(head.rows == 0 || head.since > height)
+    }
+
     /// Returns whether `account` may write at `height`, which it may if it is listed or the list is empty. An entry
     /// takes effect in the block after it was added.
     pub(super) fn admits<W: StorageReader>(
@@ -97,8 +103,7 @@ impl Table {
         place: U256,
         height: u64,
     ) -> Result<bool, W::Error> {
-        let head = self.head(storage)?;
-        if head.rows == 0 || head.since > height {
+        if self.is_open(storage, height)? {
             return Ok(true);
         }
         let place = storage.read(PERMISSION, place)?;

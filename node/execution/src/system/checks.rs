@@ -108,32 +108,83 @@ pub(crate) fn any_write_rules(host: &mut Host<'_>) -> Result<bool, StateError> {
     access_table::any_contract(&mut UnmeteredReader(host))
 }
 
-/// Returns whether transactions signed by `account` may change state through `contract` at `height`, and counts the
-/// work (metered execution time) of the check.
-pub(crate) fn may_write(
+/// Returns the reason why the frame that is starting may not change state through `contract` at `height`, if any.
+///
+/// The signer and every account in between must be writers. If only the last caller were checked, foreign code could
+/// take a detour through a listed contract.
+pub(crate) fn check_writers(
     host: &mut Host<'_>,
     contract: Address,
-    account: Address,
     height: u64,
-) -> Result<bool, StateError> {
+) -> Result<Option<DenialReason>, StateError> {
+    let account = host.tx.caller;
+    let (list, slot) = locate_writer(host, contract, account);
+    if list.is_open(&mut UnmeteredReader(host), height)? {
+        return Ok(None);
+    }
+    if !list.admits_at(&mut UnmeteredReader(host), slot, height)? {
+        return Ok(Some(DenialReason::Write { account, contract }));
+    }
+    let mut depth = 1;
+    while let Some(caller) = host.chain.callers.get(depth).copied() {
+        depth += 1;
+        let (_, slot) = locate_writer(host, contract, caller);
+        if caller != contract && !list.admits_at(&mut UnmeteredReader(host), slot, height)? {
+            return Ok(Some(DenialReason::WriteThrough { caller, contract }));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the list of writers of `contract` and the index slot of `account` in it, and counts the work (metered
+/// execution time) of checking that account.
+fn locate_writer(host: &mut Host<'_>, contract: Address, account: Address) -> (Table, U256) {
     host.chain.meter.count(prices::WRITER_CHECK_WORK);
     let (head, slot) = *host.chain.slots.rows.entry((contract, account)).or_insert_with(|| {
         host.chain.meter.count(prices::COLD_WRITER_CHECK_WORK);
         let table = Table::contract(contract);
         (table.head, table.index_slot(account))
     });
-    Table::contract_at(head).admits_at(&mut UnmeteredReader(host), slot, height)
+    (Table::contract_at(head), slot)
 }
 
-/// Records the transaction's signer as the first manager of a new contract (an account that may freeze it). The cost of
+/// Returns whether the signer becomes the manager of a contract that `creator` is about to create.
+///
+/// A CREATE2 address can be funded in advance, and anyone can be the first to call a public factory. The same holds for
+/// the addresses of whatever the new contract creates in turn.
+pub(crate) fn signer_manages_creation(
+    host: &mut Host<'_>,
+    creator: Address,
+    is_create2: bool,
+) -> Result<bool, StateError> {
+    let signer = host.tx.caller;
+    let account = host.journaled_state.inner.state.get(&creator);
+    if let Some(account) = account
+        && account.is_created_locally()
+        && let Some(is_managed) = host.chain.creations.get(&creator)
+    {
+        return Ok(*is_managed);
+    }
+    if !is_create2 || creator == signer {
+        return Ok(true);
+    }
+    let managers = managers::list(&mut UnmeteredReader(host), creator)?;
+    host.chain
+        .meter
+        .count(managers.len() as u64 * prices::MANAGER_CHECK_WORK);
+    Ok(managers.contains(&signer))
+}
+
+/// Records a new contract and its first manager (an account that may freeze it), if it has one. The cost of
 /// the creation already covers this write.
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
+    let manager = (host.chain.creations.get(&contract) == Some(&true)).then_some(host.tx.caller);
     let mut storage = Storage {
         context: host,
         budget: None,
         is_static: false,
     };
-    match managers::record_creation(&mut storage, contract) {
+    match managers::record_creation(&mut storage, contract, manager) {
         Ok(()) => Ok(()),
         Err(ContractError::State(error)) => Err(error),
         Err(ContractError::Halt(result)) => Err(StateError(format!("a creation cannot be recorded: {result:?}"))),

@@ -6,8 +6,8 @@
 //!                                        H + n its n-th further manager
 //! ```
 //!
-//! The signer of the creating transaction is a contract's first manager, even if another contract performs the
-//! creation.
+//! The signer of the creating transaction is a contract's first manager, except through the CREATE2 factory of
+//! another account (see `checks::signer_manages_creation`).
 
 use althing_types::{Address, U256};
 
@@ -235,16 +235,20 @@ pub(super) fn is_frozen_at<W: StorageReader>(storage: &mut W, slot: U256) -> Res
     Ok(Record::of(storage.read(LIFE_CYCLE, slot)?).frozen_by.is_some())
 }
 
-/// Records a new contract with the signer as its only manager (an account that may freeze it), replacing the record of
+/// Records a new contract with at most one manager (an account that may freeze it), replacing the record of
 /// any earlier contract at this address.
-pub(super) fn record_creation(storage: &mut Storage<'_, '_>, contract: Address) -> Result<(), ContractError> {
+pub(super) fn record_creation(
+    storage: &mut Storage<'_, '_>,
+    contract: Address,
+    manager: Option<Address>,
+) -> Result<(), ContractError> {
     if Record::load(storage, contract)?.frozen_by.is_some() {
         update_frozen_count(storage, false)?;
     }
     let record = Record {
         frozen_by: None,
-        managers: 1,
-        first: storage.signer(),
+        managers: u64::from(manager.is_some()),
+        first: manager.unwrap_or_default(),
     };
     record.store(storage, contract)
 }

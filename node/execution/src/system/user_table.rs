@@ -11,6 +11,7 @@ use super::codes::{DONE, NO_PERMISSION};
 use super::permits;
 use super::rows::Rows;
 use super::storage::{Storage, UnmeteredReader};
+use crate::rights::chosen_contract;
 use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
 use crate::tables::{Condition, Exception, Fields, Schema, check_key, json, stored_name};
 
@@ -22,11 +23,28 @@ impl From<Exception> for ContractError {
     }
 }
 
-/// Returns whether the transaction's signer may write to `table`, which is given by its stored name.
+/// Returns whether the transaction's signer may write to `table`, which is given by its stored name. Every account
+/// through which the call came must be a writer too, except for the contract that the signer chose (ADR 0068).
 pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<bool, ContractError> {
     let signer = storage.signer();
     let height = storage.height();
-    Table::named(table).admits(storage, signer, height)
+    let list = Table::named(table);
+    if !list.admits(storage, signer, height)? {
+        return Ok(false);
+    }
+    if list.is_open(&mut UnmeteredReader(storage.context), height)? {
+        return Ok(true);
+    }
+    let chosen = chosen_contract(storage.context);
+    let mut depth = 1;
+    while let Some(caller) = storage.context.chain.callers.get(depth).copied() {
+        depth += 1;
+        // The list is read first, so that every step of the loop is paid for.
+        if !list.admits(storage, caller, height)? && Some(caller) != chosen {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Creates a user table. Returns 0 on success, or a FISCO error code if the table exists or the signer may not deploy.

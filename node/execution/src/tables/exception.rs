@@ -24,7 +24,7 @@ pub(crate) enum Exception {
     #[error("-50100: there is no table \"{0}\"; createTable makes one")]
     NoTable(Name),
     #[error(
-        "-50000: the signer may not write to the table \"{0}\"; a vote of the committee can permit it (insert of 0x1005)"
+        "-50000: the signer, or a contract through which the call came, may not write to the table \"{0}\"; a vote of the committee can permit it (insert of 0x1005)"
     )]
     TableNotWritable(Name),
     #[error("the table has no field \"{0}\"; desc of 0x1002 lists its fields")]

@@ -238,6 +238,7 @@ fn write_permission_follows_signer_when_call_is_nested() {
     let contract = chain.deploy(sender(7), STORE);
     let caller = chain.deploy(sender(7), &proxy(contract));
     chain.code(7, PERMISSION, grant_write(contract, sender(8)));
+    chain.code(7, PERMISSION, grant_write(contract, caller));
     let (status, _, executed) = chain.call(sender(9), caller, words(&[1, 2, 0]));
     assert_eq!(status, status::OK, "the proxy does not look at what came of its call");
     assert!(executed.changes.storage.is_empty());
