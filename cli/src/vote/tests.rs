@@ -64,7 +64,11 @@ fn right_for_an_unnamed_key_is_refused_with_the_way_to_verify_it() {
             ChangeRequest::Access(AccessRule::manager(Address::ZERO, STRANGER), true),
             "grantContractStatusManager",
         ),
-        (ChangeRequest::Operator(STRANGER, true), "grantOperator ADDRESS"),
+        (
+            ChangeRequest::Operator(STRANGER, true),
+            "--group 1 --as AGENCY grantOperator ADDRESS",
+        ),
+        (ChangeRequest::Weight(STRANGER, 1), "--allow-unverified-seat"),
         (grant(Permission::Read, Grantee::Agency(STRANGER)), "bundle import"),
         (grant(Permission::Read, certificate(STRANGER)), "bundle import"),
         (

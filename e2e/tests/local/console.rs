@@ -322,7 +322,12 @@ async fn agencies_change_who_takes_part_by_votes_from_the_console() {
     assert_eq!(recorded["vote"]["what"], "agency-d is to have a seat of weight 1");
     let votes = scene.json("queryVotesOfMember agency-d").await;
     assert_eq!(votes["grant"].as_array().unwrap().len(), 1, "{votes}");
-    scene.json_as("agency-b", "grantCommitteeMember agency-d").await;
+    let decided = scene.told("agency-b", "grantCommitteeMember agency-d").await;
+    assert!(
+        decided.err.contains("a change needs") && decided.err.contains("alone"),
+        "{}",
+        decided.err
+    );
     assert_eq!(scene.json("queryCommitteeMemberWeight agency-d").await["weight"], 1);
     for agency in ["agency-a", "agency-d"] {
         scene.json_as(agency, "updateThreshold 70").await;
@@ -344,6 +349,9 @@ async fn agencies_change_who_takes_part_by_votes_from_the_console() {
         .run(&["--as", "agency-a", "--allow-unverified-seat", &grant], "")
         .await;
     assert!(allowed.out.contains("vote recorded"), "{}", allowed.err);
+    assert!(!allowed.out.contains("althing vote"), "{}", allowed.out);
+    let as_text = scene.run(&["--as", "agency-b", &grant], "").await;
+    assert!(as_text.err.contains("\n  althing approve"), "{}", as_text.err);
 }
 
 #[tokio::test(flavor = "multi_thread")]

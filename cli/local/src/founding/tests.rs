@@ -239,7 +239,7 @@ async fn altered_invitation_fails_on_the_applicants_phrase() {
     let covered = forged(&application, |it| it["invitation"] = id);
     it.a.refuses(&admit(&deceived), &covered, "the phrase is not").await;
     let with_own = format!("admit FILE {}", deceived.phrase());
-    it.a.refuses(&with_own, &covered, "the phrase is not").await;
+    it.a.refuses(&with_own, &covered, "application phrase").await;
 
     // A second `join` must not vouch for terms that the folder lacks.
     let issuing = forged(&it.invitation, |it| {

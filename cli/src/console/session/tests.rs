@@ -329,3 +329,26 @@ fn trace_tells_missing_history_from_an_unknown_transaction() {
     assert_eq!(response.unwrap_err().to_string(), "Node node-0: ask node-9");
     assert!(asked.iter().all(|it| it.starts_with("node-0")), "{asked:?}");
 }
+
+#[test]
+fn refusal_about_a_contract_says_who_can_act() {
+    let denied: Answers = |_, _| output(&(-50_000_i64).abi_encode(), "0x0");
+    let no_authority: Answers = |_, _| output(&(-51_905_i64).abi_encode(), "0x0");
+    let contract = Address::repeat_byte(7);
+    for (answers, line, advice) in [
+        (
+            denied,
+            format!("grantContractWritePermission {contract} agency-a"),
+            "only a manager",
+        ),
+        (
+            denied,
+            format!("revokeContractWritePermission {contract} agency-a"),
+            "only a manager",
+        ),
+        (no_authority, format!("unfreezeContract {contract}"), "only a vote"),
+    ] {
+        let refused = execute(answers, &line).0.unwrap_err();
+        assert!(refused.to_string().contains(advice), "{refused}");
+    }
+}

@@ -52,3 +52,17 @@ fn change_of_a_role_names_the_agency_of_the_node() {
     let html = card::card(&cx, &open, true).0;
     assert!(html.contains("node-001 belongs to bank-00."), "{html}");
 }
+
+#[test]
+fn overview_marks_a_group_with_unaccepted_powers() {
+    for is_marked in [false, true] {
+        let mut status = NamespaceStatus::of(&observation(3));
+        let powers = althing_crds::v1alpha1::AgencyPowers {
+            agency: None,
+            powers: vec![althing_crds::v1alpha1::Power::MakeBlocks],
+        };
+        status.groups[0].unaccepted_powers = is_marked.then_some(powers).into_iter().collect();
+        let html = crate::overview::page(&Context::of(status, "/")).body.0;
+        assert_eq!(html.contains("too much power"), is_marked, "{html}");
+    }
+}
