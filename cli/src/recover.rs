@@ -163,7 +163,7 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     context.check(&document)?;
     if options.creates_or_signs() && !options.documents.is_empty() {
         let unverified = unverified_sealers(&document.sealers, &context.survivor.1.governance, context.index.names());
-        check_verified(&unverified, backend.platform()).context("the document was not signed")?;
+        check_verified(&unverified, backend.platform(), document.group).context("the document was not signed")?;
     }
     if options.creates_or_signs() {
         let status = NamespaceStatus::of(&backend.observe().await?);

@@ -53,7 +53,11 @@ const CODES: [(i64, &str); 70] = [
     (-51_902, "the account manages the contract's status already"),
     (-51_903, "the address of the contract is not accepted"),
     (-51_904, "there is no contract at the address"),
-    (-51_905, "the account may not change the contract's status"),
+    (
+        -51_905,
+        "the account is no manager of the contract (see listContractStatusManager), or a vote has frozen the contract \
+         (see getContractStatus), and only a vote of the committee lifts that",
+    ),
     (-51_906, "the account does not manage the contract's status"),
     (-51_907, "the contract's last status manager cannot be removed"),
     (-52_000, "the account has a seat already"),

@@ -5,8 +5,12 @@ use althing_client::jsonrpc::ErrorObject;
 use althing_types::rpc_code::{NO_STATE, PRUNED, RESPONSE_TOO_LARGE, SYNCING};
 
 use super::codes;
+use super::contract::Function;
+use super::escape::plain;
 use super::parse::ParseError;
+use crate::logs::printable_lines;
 use crate::outcome::describe_error;
+use crate::vote::Unverified;
 
 /// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
 /// (docs/json-rpc.md, "History that a node lacks").
@@ -54,6 +58,15 @@ pub(super) enum Refusal {
 }
 
 impl Refusal {
+    /// Returns the message, escaped for a terminal. Only the instructions for verifying a key keep their line breaks,
+    /// because other messages may quote a node or a contract.
+    pub(super) fn printable(&self) -> String {
+        match self {
+            Self::Other(error) if error.is::<Unverified>() => printable_lines(&self.to_string()),
+            _ => plain(&self.to_string()),
+        }
+    }
+
     /// Returns whether a read failed because its result exceeds the gas limit, or a size limit of the node or the client.
     pub(super) fn is_too_large(&self) -> bool {
         match self {
@@ -75,6 +88,24 @@ impl Refusal {
         match self {
             Self::Code(code @ codes::DENIED) => {
                 let message = format!("the account may not do that; {list} shows the accounts that may");
+                Self::Node { code, message }
+            }
+            other => other,
+        }
+    }
+
+    /// Rewrites a "permission denied" error of a `function` that only a contract's managers may call. Other errors are
+    /// returned unchanged.
+    pub(super) fn explained_for(self, function: Function) -> Self {
+        let limit = match function {
+            Function::GrantWrite => ", and only while its list of writers is not full",
+            Function::RevokeWrite => "",
+            _ => return self,
+        };
+        match self {
+            Self::Code(code @ codes::DENIED) => {
+                let message =
+                    format!("only a manager of the contract can do that (see listContractStatusManager){limit}");
                 Self::Node { code, message }
             }
             other => other,

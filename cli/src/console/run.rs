@@ -137,7 +137,7 @@ impl Console {
     /// JSON, as in FISCO's console. Others go to standard error, unless the format is JSON.
     fn show_refusal(&self, refusal: &Refusal) -> anyhow::Result<ExitStatus> {
         match (self.format, refusal.code()) {
-            (Format::Table, None) => output::line_to_stderr(&format!("althing: {}", plain(&refusal.to_string()))),
+            (Format::Table, None) => output::line_to_stderr(&format!("althing: {}", refusal.printable())),
             _ => output::text(&(render::refusal(refusal) + "\n"))?,
         }
         Ok(match refusal {

@@ -199,7 +199,8 @@ fn check_phrases(view: &View, registrar: &AgencyName, given: &[Phrase]) -> anyho
     let mut members = phrases_of_members(view, registrar)?;
     if let Some(wrong) = given.iter().find(|it| members.iter().all(|(_, phrase)| phrase != *it)) {
         anyhow::bail!(
-            "no member in the invitation has the phrase {wrong}. It is typed correctly: if a member read it out from its phrase.txt, the invitation is forged"
+            "no member in the invitation has the phrase {wrong}. Check that it is not your own phrase, or an application \
+             phrase. If a member read it out from its phrase.txt, the invitation is forged"
         );
     }
     members.retain(|(_, phrase)| !given.contains(phrase));

@@ -100,7 +100,8 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
     match &args.phrase {
         Some(phrase) => ensure!(
             expected == *phrase,
-            "the phrase is not that of the {name} that asks. It is typed correctly: if {name} read it out from its phrase.txt, somebody else has its name"
+            "the phrase is not that of the {name} that asks. Check that it is not your own phrase, or the application \
+             phrase of {name}, which is only for `admit`. If {name} read it out from its phrase.txt, somebody else has its name"
         ),
         // The registrar's signature is not enough: it could certify a key of its own under any name.
         None => ensure!(

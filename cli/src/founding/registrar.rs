@@ -308,7 +308,8 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
     let agency = facts.agencies.get(name).context("no Agency")?;
     ensure!(
         Phrase::of(name.as_str(), agency, &[])?.answering(invitation.id()) == args.phrase,
-        "the phrase is not that of this application. It is typed correctly: if {name} read it out from its \
+        "the phrase is not that of this application. Check that it is the application phrase that `join` showed to \
+         {name}, not its phrase.txt or your own phrase. If {name} read it out from its \
          {APPLICATION_PHRASE_FILE}, the file is not theirs, or your invitation was altered on its way"
     );
     let mut admitted = found.spec.registrar.iter().flat_map(|it| &it.admit);

@@ -77,7 +77,11 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
     let written: Vec<_> = report.written.iter().map(|it| it.display().to_string()).collect();
     let written = (!written.is_empty()).then(|| format!("Written, for Git: {}", written.join(", ")));
     let notes = written.iter().chain(&report.notes).flat_map(|note| wrap(note, WIDTH));
-    let phrase = report.phrase.iter().map(|it| format!("Your phrase: {it}"));
+    let label = match command {
+        Command::Join { .. } => "Your application phrase, for the registrar only",
+        _ => "Your phrase",
+    };
+    let phrase = report.phrase.iter().map(|it| format!("{label}: {it}"));
     // Not wrapped, so that a command can be copied.
     let next = report.next.iter().map(|it| format!("Next, {it}"));
     let lines = notes.chain(phrase).chain([String::new()]).chain(next);

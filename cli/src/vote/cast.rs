@@ -55,7 +55,7 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, w
     let name = &approval.group;
     let program = status.platform.program();
     if !withdraw {
-        check_verified(&approval.unverified, status.platform).context("the vote was not sent")?;
+        check_verified(&approval.unverified, status.platform, approval.group_id).context("the vote was not sent")?;
     }
     let unread = || format!("no node of {} gives the state of group {name}", status.namespace);
     let group = status.group(approval.group_id).with_context(unread)?;

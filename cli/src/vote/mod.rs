@@ -20,7 +20,7 @@ use crate::terminal::paint::Painter;
 
 pub use cast::{Outcome, act, cast, outcome};
 pub use verification::Verification;
-pub(crate) use verification::check_verified;
+pub(crate) use verification::{Unverified, check_verified};
 
 /// The minimum number of hex digits of a governance change's id that the user must give to select that change.
 const ID_LETTERS_MIN: usize = 6;

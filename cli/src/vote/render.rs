@@ -52,7 +52,10 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
         text += &field("waits", &sealer.to_string());
     }
     if !approval.unverified.is_empty() {
-        text += &field("verify", &instructions(&approval.unverified, platform));
+        text += &field(
+            "verify",
+            &instructions(&approval.unverified, platform, approval.group_id),
+        );
     } else if let Some(agency) = approval.may_vote.first() {
         text += &field("do", &format!("{program} vote {id} --as {agency}"));
     }

@@ -9,6 +9,7 @@ use althing_governance::AccessRule;
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
 use althing_operator::governance::UnverifiedKey;
 use althing_operator::status::abridge_list;
+use althing_types::GroupId;
 use althing_types::permissions::{Grantee, Permission};
 
 use crate::status::Platform;
@@ -26,13 +27,15 @@ pub enum Verification {
     DeclarePermission(Permission),
     /// Type the account into this command of the console, which casts the same vote.
     Console(&'static str),
+    /// Type a person's account into the console's command for a seat.
+    PersonalSeat,
 }
 
 impl Verification {
     /// Returns the ways to verify `keys`, without duplicates.
     pub fn of(keys: &[UnverifiedKey]) -> BTreeSet<Self> {
         let ways = |key: &UnverifiedKey| match key {
-            UnverifiedKey::Seat(_) => vec![Self::Approve],
+            UnverifiedKey::Seat(_) => vec![Self::Approve, Self::PersonalSeat],
             UnverifiedKey::Node(_) => vec![Self::Approve, Self::DeclareNode],
             UnverifiedKey::Grantee(Permission::Read, _) => vec![Self::Import],
             UnverifiedKey::Grantee(permission, Grantee::Administrator(_)) => {
@@ -60,11 +63,14 @@ impl Verification {
                 "For an account, get the address from its owner, and add to spec.agreed.permissions of the Group:"
             }
             Self::Console(_) => "Get the address from its owner, and type it into the console's command for this vote:",
+            Self::PersonalSeat => {
+                "For a person, get the address from them, and run this (or updateCommitteeMemberWeight, to change a weight):"
+            }
         }
     }
 
     /// Returns the command or the manifest entry, with placeholders in capitals.
-    pub fn template(self, platform: Platform) -> String {
+    pub fn template(self, platform: Platform, group: GroupId) -> String {
         let program = platform.program();
         let folder = if platform == Platform::Machine { " -f DIR" } else { "" };
         match self {
@@ -74,27 +80,32 @@ impl Verification {
             Self::DeclarePermission(permission) => {
                 format!("{{permission: {permission}, allow: [ALL_ENTRIES], change: NEXT_NUMBER}}")
             }
-            Self::Console(command) => format!("{program} console --as AGENCY {command} ADDRESS"),
+            Self::Console(command) => format!("{program} console --group {group} --as AGENCY {command} ADDRESS"),
+            Self::PersonalSeat => {
+                Self::Console("--allow-unverified-seat grantCommitteeMember").template(platform, group)
+            }
         }
     }
 }
 
 /// The error for a change that would give a right to unverified keys. Its message says how to verify them.
 #[derive(Debug, thiserror::Error)]
-#[error("{}. {}", warning(keys), instructions(keys, *platform))]
+#[error("{}. {}", warning(keys), instructions(keys, *platform, *group))]
 pub(crate) struct Unverified {
     keys: Vec<UnverifiedKey>,
     platform: Platform,
+    group: GroupId,
 }
 
 /// Fails unless `keys`, the unverified keys of a change, is empty.
-pub(crate) fn check_verified(keys: &[UnverifiedKey], platform: Platform) -> Result<(), Unverified> {
+pub(crate) fn check_verified(keys: &[UnverifiedKey], platform: Platform, group: GroupId) -> Result<(), Unverified> {
     if keys.is_empty() {
         return Ok(());
     }
     Err(Unverified {
         keys: keys.to_vec(),
         platform,
+        group,
     })
 }
 
@@ -107,10 +118,10 @@ pub(super) fn warning(keys: &[UnverifiedKey]) -> String {
 }
 
 /// Returns the instructions for verifying `keys`, with each command or manifest entry on a line of its own.
-pub(super) fn instructions(keys: &[UnverifiedKey], platform: Platform) -> String {
+pub(super) fn instructions(keys: &[UnverifiedKey], platform: Platform, group: GroupId) -> String {
     let ways = Verification::of(keys).into_iter();
     let texts: Vec<_> = ways
-        .map(|way| format!("{}\n  {}", way.instruction(), way.template(platform)))
+        .map(|way| format!("{}\n  {}", way.instruction(), way.template(platform, group)))
         .collect();
     texts.join("\n")
 }

@@ -94,7 +94,7 @@ impl Session {
         let given =
             resolve(permission, entries, self.names().accounts).map_err(|error| Refusal::usage(error.into()))?;
         let signer = self.signer().await?;
-        let (node, mut view) = self.any_view().await?;
+        let (node, view) = self.any_view().await?;
         let before = view.governance.permissions().get(permission).entries();
         let given = given.entries();
         let after = if is_grant { before | given } else { before - given };
@@ -122,9 +122,12 @@ impl Session {
             request,
             force: false,
         };
-        // Try the vote on the local copy of the state first, because the chain would reject it with only an error
+        // Try the vote on a copy of the state first, because the chain would reject it with only an error
         // identifier.
-        let trial = view.governance.vote(view.now, signer.address, &ballot, view.now.height);
+        let trial = view
+            .governance
+            .clone()
+            .vote(view.now, signer.address, &ballot, view.now.height);
         trial.map_err(|refusal| Refusal::Node {
             code: refusal.code().into(),
             message: [&[refusal.to_string()], notes.as_slice()].concat().join("; "),
@@ -136,7 +139,10 @@ impl Session {
             _ => return Err(anyhow!("the chain changed while the vote was under way; vote again").into()),
         };
         let hash = outcome.hash.unwrap_or_default().to_string();
-        let mut reply = self.sent(&node, command, hash, code, Some(&ballot.request)).await?;
+        let mut reply = self
+            .sent(&node, command, hash, code, Some(&ballot.request), Some(&view))
+            .await?;
+        notes.extend(reply.note.take());
         if stays_open {
             notes.push(format!(
                 "everybody may {permission} until a vote for revokePermission {permission} everybody"

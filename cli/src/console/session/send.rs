@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, Bytes, TxKind};
-use althing_governance::ChangeRequest;
+use althing_governance::{AccessRule, ChangeRequest};
 use althing_operator::governance::tolerance::{Owners, ToleranceChange};
 use althing_operator::governance::{ChainView, Effect, rpc};
 use althing_operator::transaction::ChainTarget;
@@ -44,16 +44,23 @@ impl Session {
         // Simulate first, so that a refused or unsupported call sends no transaction.
         let (node, trial) = self.simulate(&call, signer.address).await?;
         self.check_membership(&node, function, arguments).await?;
-        self.result_code(&node, command, &call, trial.returned())?;
+        self.result_code(&node, command, &call, trial.returned())
+            .map_err(|refusal| refusal.explained_for(function))?;
         let request = function.change_request(arguments);
         self.check_keys(&node, request.as_ref()).await?;
-        let replaced = self.replaced_vote_note(&node, request.as_ref(), signer.address).await;
+        let before = match &request {
+            Some(_) => self.chain_view(&node).await.ok(),
+            None => None,
+        };
+        let replaced = self.replaced_vote_note(before.as_ref(), request.as_ref(), signer.address);
         let outcome = self
             .transact(&node, call.to.into(), call.input.clone(), &signer)
             .await?;
         let hash = outcome.hash.unwrap_or_default().to_string();
         let code = self.result_code(&node, command, &call, outcome.returned())?;
-        let mut reply = self.sent(&node, command, hash, code, request.as_ref()).await?;
+        let mut reply = self
+            .sent(&node, command, hash, code, request.as_ref(), before.as_ref())
+            .await?;
         reply.note = reply
             .note
             .into_iter()
@@ -66,27 +73,26 @@ impl Session {
     /// user has typed the account, because manifests cannot declare them.
     async fn check_keys(&self, node: &RunningNode, request: Option<&ChangeRequest>) -> anyhow::Result<()> {
         let Some(request) = request else { return Ok(()) };
-        let refusal = match request {
-            ChangeRequest::Role(..) => "the vote was not sent",
-            ChangeRequest::Weight(..) if !self.allow_unverified_seat => {
-                "the vote was not sent (a seat for a person's account needs --allow-unverified-seat)"
-            }
+        match request {
+            ChangeRequest::Role(..) => {}
+            ChangeRequest::Weight(..) if !self.allow_unverified_seat => {}
             _ => return Ok(()),
-        };
+        }
+        let group = GroupId::try_from(self.group).context("the group of this session")?;
         let view = self.chain_view(node).await?;
         let unverified = self.names().unverified(&view.governance, request, &[]);
-        check_verified(&unverified, self.backend.platform()).context(refusal)
+        check_verified(&unverified, self.backend.platform(), group).context("the vote was not sent")
     }
 
     /// Returns a note if `request` replaces an earlier vote by `account` on the same subject.
-    async fn replaced_vote_note(
+    fn replaced_vote_note(
         &self,
-        node: &RunningNode,
+        view: Option<&ChainView>,
         request: Option<&ChangeRequest>,
         account: Address,
     ) -> Option<String> {
         let request = request?;
-        let view = self.chain_view(node).await.ok()?;
+        let view = view?;
         let subject = request.subject();
         let vote = view
             .governance
@@ -100,7 +106,8 @@ impl Session {
     }
 
     /// Builds the reply for a successful system contract transaction that returned `code`. If the transaction was a
-    /// vote, code 0 means that more votes are needed, and the reply includes the current tally.
+    /// vote, code 0 means that more votes are needed, and the reply includes the current tally. `before` is the state
+    /// before the transaction, from which the effect of a deciding vote is computed.
     pub(super) async fn sent(
         &self,
         node: &RunningNode,
@@ -108,13 +115,14 @@ impl Session {
         hash: String,
         code: i64,
         request: Option<&ChangeRequest>,
+        before: Option<&ChainView>,
     ) -> Result<Reply, Refusal> {
         let mut sent = SentTransaction { hash, vote: None };
         let mut note = None;
         if let Some(request) = request {
             match code {
                 0 => sent.vote = Some(self.tally(node, command, request).await?),
-                _ => note = self.describe_effect(request),
+                _ => note = self.passed_note(before, request).await,
             }
         }
         Ok(Reply {
@@ -213,16 +221,22 @@ impl Session {
     /// Reads the governance state from `node`, and counts the votes for the requested change.
     async fn tally(&self, node: &RunningNode, command: &'static str, request: &ChangeRequest) -> anyhow::Result<Tally> {
         let view = self.chain_view(node).await?;
+        let effect = self.describe_effect(&view, request).await;
+        Ok(self.count_votes(&view, command, request, effect))
+    }
+
+    /// Describes what `request` changes in `view`, including the powers of single agencies.
+    async fn describe_effect(&self, view: &ChainView, request: &ChangeRequest) -> String {
         // The vote has been cast, so unreadable manifests must not fail the command. The owners are then unknown.
         let manifests = self.backend.applied().await.ok();
         let owners = Owners::new(&self.index.nodes, &self.index.accounts, |node| {
             manifests.as_ref()?.agency_name_of(node.as_str())
         });
-        let mut tally = self.count_votes(&view, command, request);
-        if let Some(change) = ToleranceChange::of(&view, &owners, std::slice::from_ref(request)) {
-            tally.effect = format!("{}; {change}", tally.effect);
+        let effect = Effect::of(&view.governance, request).describe(self.names());
+        match ToleranceChange::of(view, &owners, std::slice::from_ref(request)) {
+            Some(change) => format!("{effect}; {change}"),
+            None => effect,
         }
-        Ok(tally)
     }
 
     pub(super) async fn chain_view(&self, node: &RunningNode) -> anyhow::Result<ChainView> {
@@ -234,7 +248,7 @@ impl Session {
         rpc::parse_state(&response).context("read the state of the vote")
     }
 
-    fn count_votes(&self, view: &ChainView, command: &'static str, request: &ChangeRequest) -> Tally {
+    fn count_votes(&self, view: &ChainView, command: &'static str, request: &ChangeRequest, effect: String) -> Tally {
         let governance = &view.governance;
         let names = self.names();
         let program = self.backend.platform().program();
@@ -264,36 +278,47 @@ impl Session {
             | ChangeRequest::Access(..)
             | ChangeRequest::Frozen(..) => "",
         };
+        // `vote` refuses a key that no manifest names.
+        let how = if names.unverified(governance, request, &[]).is_empty() {
+            format!("or by {program} vote {id}")
+        } else if matches!(request, ChangeRequest::Weight(..)) {
+            "with --allow-unverified-seat and the address from its owner".to_owned()
+        } else {
+            "with the address from its owner".to_owned()
+        };
         Tally {
             what: names.request(request),
-            effect: Effect::of(governance, request).describe(names),
+            effect,
             votes,
             needed: governance.required_weight(),
             voted: named(voted),
             missing: named(missing),
-            next: format!(
-                "others vote by {command} too, or by {program} vote {id}; see {query_hint}{program} approvals"
-            ),
+            next: format!("others vote by {command} too, {how}; see {query_hint}{program} approvals"),
             change: id,
         }
     }
 
-    /// Returns a note on when a change that has passed takes effect, for changes of membership and configuration.
-    /// Returns `None` for other changes.
-    fn describe_effect(&self, request: &ChangeRequest) -> Option<String> {
+    /// Returns a note on a change that has passed: when it takes effect, and how it changes the state `before`.
+    async fn passed_note(&self, before: Option<&ChainView>, request: &ChangeRequest) -> Option<String> {
         let name = self.names().subject(&request.subject());
-        match request {
-            ChangeRequest::Role(..) => Some(format!(
-                "passed: {name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when",
+        let what = match request {
+            ChangeRequest::Role(..) => format!(
+                "{name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when",
                 self.names().value(&request.to())
-            )),
-            ChangeRequest::Config(..) => Some(format!("passed: {name} holds from the next block")),
+            ),
+            ChangeRequest::Config(..) => return Some(format!("passed: {name} holds from the next block")),
+            // A manager makes these changes without a vote, and gets the same result code.
+            ChangeRequest::Access(AccessRule::Frozen { .. } | AccessRule::Manager { .. }, _) => return None,
             ChangeRequest::Weight(..)
             | ChangeRequest::Threshold(_)
             | ChangeRequest::Operator(..)
             | ChangeRequest::Permission(..)
             | ChangeRequest::Access(..)
-            | ChangeRequest::Frozen(..) => None,
-        }
+            | ChangeRequest::Frozen(..) => self.names().request(request),
+        };
+        Some(match before {
+            Some(view) => format!("passed: {what}; effect: {}", self.describe_effect(view, request).await),
+            None => format!("passed: {what}"),
+        })
     }
 }

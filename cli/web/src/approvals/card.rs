@@ -4,7 +4,7 @@ use althing_cli::status::Gap;
 use althing_cli::vote::Verification;
 use althing_governance::{VOTE_MS, Vote};
 use althing_operator::governance::UnverifiedKey;
-use althing_types::Address;
+use althing_types::{Address, GroupId};
 use jiff::Timestamp;
 use maud::{Markup, html};
 
@@ -29,7 +29,7 @@ pub(super) fn card(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Markup {
     let seats = seats(cx, open, has_buttons);
     let body = html! {
         p.muted { (origin(cx, open)) }
-        @if !approval.unverified.is_empty() { (unverified(cx, &approval.unverified)) }
+        @if !approval.unverified.is_empty() { (unverified(cx, &approval.unverified, approval.group_id)) }
         (open.consequences.render(cx))
         (blockers(cx, open))
         @if !seats.is_empty() { (seats) }
@@ -39,7 +39,7 @@ pub(super) fn card(cx: &Context, open: &Open<'_>, has_buttons: bool) -> Markup {
 }
 
 /// Renders the notice that a change is for unverified keys, with the ways to verify them.
-fn unverified(cx: &Context, keys: &[UnverifiedKey]) -> Markup {
+fn unverified(cx: &Context, keys: &[UnverifiedKey], group: GroupId) -> Markup {
     let instruction = |way: Verification| match (cx.language, way) {
         (words::Language::English, _) => way.instruction(),
         (_, Verification::Approve) => "如属于新机构，请让对方通过电话读出校验码，然后运行：",
@@ -49,13 +49,16 @@ fn unverified(cx: &Context, keys: &[UnverifiedKey]) -> Markup {
             "如是普通账户，请向其所有者索取地址，并写入群组的 spec.agreed.permissions："
         }
         (_, Verification::Console(_)) => "请向其所有者索取地址，并在控制台的相应投票命令中输入：",
+        (_, Verification::PersonalSeat) => {
+            "如属于个人，请向本人索取地址，然后运行（修改权重请改用 updateCommitteeMemberWeight）："
+        }
     };
     let body = html! {
         p { (t!(cx, "No manifest here names the following, so it could belong to anybody:", "本命名空间的清单均未提及以下密钥，它可能属于任何人：")) }
         (ui::listing(cx, &keys.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")))
         @for way in Verification::of(keys) {
             p { (instruction(way)) }
-            (ui::command(cx, &way.template(cx.status.platform)))
+            (ui::command(cx, &way.template(cx.status.platform, group)))
         }
     };
     ui::callout(

@@ -130,6 +130,12 @@ fn group(cx: &Context, group: &GroupState) -> Markup {
             (charts::rate(cx, recent))
             (charts::block_times(cx, recent))
         }
+        @if !group.unaccepted_powers.is_empty() {
+            p.row {
+                (ui::icon(Tone::Warning))
+                a href={ "/network/groups/" (group.id) } { (t!(cx, "A single agency has too much power", "单个机构的权力过大")) }
+            }
+        }
     };
     ui::card_with(&format!("group-{}", group.id), title, html! { (verdict) }, body)
 }
