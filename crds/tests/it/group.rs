@@ -55,7 +55,10 @@ fn changes() -> Vec<(&'static str, Value)> {
             "/spec/genesis/accounts",
             json!([{"address": format!("0x{:040}", 1), "balance": "1"}]),
         ),
-        ("/spec/genesis/permissions", json!({"read": ["everybody"], "send": [], "deploy": []})),
+        (
+            "/spec/genesis/permissions",
+            json!({"read": ["everybody"], "send": [], "deploy": []}),
+        ),
         ("/spec/genesis/committee/threshold", json!(66)),
         ("/spec/genesis/committee", Value::Null),
         ("/spec/genesis/predeploys", json!(["multicall3"])),

@@ -8,12 +8,12 @@ use alloy_primitives::{I256, TxKind, hex};
 use alloy_sol_types::{SolCall, sol};
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    BlockBuilder, BlockContext, ExecutedBlock, ExecutionError, LIFE_CYCLE, Limit, PERMISSION, ParallelReport,
-    PushOutcome, Workers, execute_block, execute_block_on, status,
+    BlockBuilder, BlockContext, CHAIN_GOVERNANCE, ExecutedBlock, ExecutionError, LIFE_CYCLE, Limit, PERMISSION,
+    ParallelReport, PushOutcome, Workers, execute_block, execute_block_on, status,
 };
 use althing_governance::fisco_abi::{
-    CNS, CRUD, Cns, Crud, DAG_TRANSFER, DagTransfer, PARALLEL_CONFIG, ParallelConfig, Permission, TABLE_FACTORY,
-    TableFactory,
+    CNS, CRUD, Cns, Committee, Crud, DAG_TRANSFER, DagTransfer, PARALLEL_CONFIG, ParallelConfig, Permission,
+    TABLE_FACTORY, TableFactory,
 };
 use althing_types::{Account, Address, B256, Bytes, FiscoRequest, RecoveredTransaction, StateError, StateReader, U256};
 use proptest::prelude::Rng as _;
@@ -160,6 +160,10 @@ impl World {
 
     fn new(seed: u64) -> Self {
         let mut chain = Chain::new();
+        // From now on one seat decides, so that a single transaction can change the writers of a table.
+        let threshold = Committee::updateThresholdCall::new((I256::ONE,));
+        let votes = [2, 3, 4].map(|seat| chain.code(seat, CHAIN_GOVERNANCE, threshold.abi_encode()));
+        assert_eq!(votes, [0, 0, 1]);
         let (_, _, created) = chain.transact(Self::MANAGER, None, token::creation(Self::MANAGER));
         let token = created.receipts[0].contract_address().unwrap();
         let (_, _, created) = chain.transact(Self::MANAGER, None, hex::decode(SHOP.trim()).unwrap());
