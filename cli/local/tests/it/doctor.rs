@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::atomic::{AtomicU16, Ordering};
 
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, issue};
@@ -25,6 +26,9 @@ const SAMPLES: [(Cryptography, &str); 2] = [
 /// The first p2p port of this machine's nodes.
 const P2P: u16 = 30300;
 
+/// Counts the port offsets that were tried, so that concurrent tests do not probe each other's ports.
+static TRIES: AtomicU16 = AtomicU16::new(0);
+
 /// The sample, of which `up` tried to start the first node.
 struct Sample {
     folder: tempfile::TempDir,
@@ -40,7 +44,8 @@ impl Sample {
     fn of(name: &str) -> Self {
         // Another test or program may have the ports of an offset: then the next is tried.
         let first = 5000 + u16::try_from(std::process::id() % 20_000).unwrap();
-        let mut tries = (0..50).map(|step| Self::at(name, first + step * 100));
+        let offsets = (0..50).map(|_| first + TRIES.fetch_add(1, Ordering::Relaxed) % 100 * 100);
+        let mut tries = offsets.map(|offset| Self::at(name, offset));
         tries
             .find(|sample| sample.up.err.contains("ended right after its start"))
             .unwrap()

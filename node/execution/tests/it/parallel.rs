@@ -161,8 +161,8 @@ impl World {
     fn new(seed: u64) -> Self {
         let mut chain = Chain::new();
         // From now on one seat decides, so that a single transaction can change the writers of a table.
-        let threshold = Committee::updateThresholdCall::new((I256::ONE,));
-        let votes = [2, 3, 4].map(|seat| chain.code(seat, CHAIN_GOVERNANCE, threshold.abi_encode()));
+        let weight = Committee::updateCommitteeMemberWeightCall::new((sender(1), "9".parse().unwrap()));
+        let votes = [2, 3, 4].map(|seat| chain.code(seat, CHAIN_GOVERNANCE, weight.abi_encode()));
         assert_eq!(votes, [0, 0, 1]);
         let (_, _, created) = chain.transact(Self::MANAGER, None, token::creation(Self::MANAGER));
         let token = created.receipts[0].contract_address().unwrap();

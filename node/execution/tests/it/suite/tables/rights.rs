@@ -114,7 +114,7 @@ fn contract_that_the_signer_did_not_address_must_be_listed() {
 fn payee_of_a_writer_cannot_write_to_a_table() {
     let mut tables = closed("t");
     // Passes the code after these 23 bytes to 0x1002, and returns the result.
-    let code = hex!("60173803 8060175f37 60205f825f5f6110025af1 595ff3");
+    let code = hex!("60173803 8060175f39 60205f825f5f6110025af1 595ff3");
     let payee = tables
         .chain
         .deploy(sender(6), &[&code[..], &insert("k", "{}").1[..]].concat());
