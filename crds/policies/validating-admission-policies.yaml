@@ -732,7 +732,7 @@ spec:
       - ledgergroups
       scope: Namespaced
   validations:
-  - expression: "!has(object.spec.genesis.permissions) || dyn(object.spec.genesis.permissions) != null"
+  - expression: "has(object.spec.genesis.permissions) ? dyn(object.spec.genesis.permissions) != null : !object.metadata.?annotations[?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('\"permissions\":null')"
     message: >-
       spec.genesis.permissions is blank; give read, send and deploy, or remove the
       field to admit everybody

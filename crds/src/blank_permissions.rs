@@ -12,6 +12,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use crate::admission::{base_spec, binding, metadata};
 use crate::{GROUP, VERSION};
 
+/// The rule in CEL. A client-side `kubectl apply` removes the null, but keeps the original manifest in an annotation.
+const IS_NOT_BLANK: &str = concat!(
+    "has(object.spec.genesis.permissions) ? dyn(object.spec.genesis.permissions) != null : ",
+    "!object.metadata.?annotations[?'kubectl.kubernetes.io/last-applied-configuration'].orValue('')",
+    r#".contains('"permissions":null')"#,
+);
+
 /// Returns the policy with its binding. It checks only new Groups, because a genesis never changes.
 pub(crate) fn policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding) {
     let name = format!("blank-permissions.{GROUP}");
@@ -24,7 +31,7 @@ pub(crate) fn policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyB
         ..NamedRuleWithOperations::default()
     };
     let validation = Validation {
-        expression: "!has(object.spec.genesis.permissions) || dyn(object.spec.genesis.permissions) != null".into(),
+        expression: IS_NOT_BLANK.into(),
         message: Some(
             "spec.genesis.permissions is blank; give read, send and deploy, or remove the field to admit everybody"
                 .into(),

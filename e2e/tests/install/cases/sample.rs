@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use althing_e2e::report_time;
 use anyhow::{Context, ensure};
+use serde_json::json;
 
 use crate::site::Site;
 use crate::snapshot;
@@ -38,7 +39,25 @@ pub(crate) async fn sample_is_ready_and_seals_within_three_minutes(site: &Site) 
 
 pub(crate) async fn an_operator_of_one_namespace_does_the_same(site: &Site) -> anyhow::Result<()> {
     sample_is_ready_and_seals_within_three_minutes(site).await?;
+    blank_permissions_are_refused(site).await?;
     deletion_of_the_folder_keeps_keys_and_ledgers(site).await
+}
+
+/// A `permissions:` whose lines are all commented out must not open a group, whichever way kubectl sends it.
+async fn blank_permissions_are_refused(site: &Site) -> anyhow::Result<()> {
+    let genesis = json!({"timestamp": "2026-01-01T00:00:00Z", "sealers": ["node-0"], "permissions": null});
+    let spec = json!({"consortium": "trade", "groupId": 9, "genesis": genesis});
+    let group =
+        json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Group", "metadata": {"name": "blank"}, "spec": spec});
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, group.to_string())?;
+    let path = file.path().to_string_lossy();
+    for mode in ["--server-side=false", "--server-side=true"] {
+        let outcome = site.kubectl(&["apply", mode, "--dry-run=server", "-f", &path]).await;
+        let refusal = format!("{:#}", outcome.err().context("blank permissions were accepted")?);
+        ensure!(refusal.contains("permissions is blank"), "{mode}: {refusal}");
+    }
+    Ok(())
 }
 
 /// `kubectl delete -f` of the sample's folder is refused for every object that cannot be created again.
