@@ -119,7 +119,9 @@ impl Checks<'_> {
         let certified = certificate.as_ref().and_then(|(_, facts)| facts.governance_account);
         let key = certificate.and_then(|(_, facts)| facts.key());
         check_same_key(known, key, &mut found);
-        let account = known.and_then(|known| effective_account(known.spec.external.as_ref()?));
+        // A mere applicant may apply again with new keys, which then need their own phrase.
+        let before = known.and_then(|known| known.spec.external.as_ref());
+        let account = before.filter(|it| it.certificate.is_some()).and_then(effective_account);
         if let Err(hold) = check_account_unchanged(account, external) {
             found.add_obstacle(hold);
         }
