@@ -40,7 +40,7 @@ use super::template::Template;
     validation = Rule::new("!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())")
         .message("spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"),
     validation = Rule::new("!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)")
-        .message("spec.revocations: the list only grows, its sequence never falls"),
+        .message("spec.revocations: the list cannot be removed, and its sequence never falls"),
     validation = Rule::new("!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)")
         .message("spec.revocations.signature is required where the registrar is elsewhere: import the registrar's bundle"),
     validation = Rule::new("has(self.registrar) || (has(self.trust) && self.trust.certificates.size() > 0)")

@@ -94,8 +94,8 @@ fn rule_11_revocations_never_shrink_or_vanish() {
     at(3).validate_cel_update(&at(3)).unwrap();
     at(4).validate_cel_update(&at(3)).unwrap();
     at(1).validate_cel_update(&example()).unwrap();
-    refused(at(2).validate_cel_update(&at(3)), "only grows");
-    refused(example().validate_cel_update(&at(3)), "only grows");
+    refused(at(2).validate_cel_update(&at(3)), "never falls");
+    refused(example().validate_cel_update(&at(3)), "never falls");
 }
 
 #[test]

@@ -131,6 +131,17 @@ fn revoked_agency_certificate_does_not_disconnect_its_sealers() {
 }
 
 #[test]
+fn status_tells_a_revoked_agency_from_a_mistyped_hash() {
+    let mut fixture = Fixture::new();
+    let keys = [fixture.edge.key_hash("agency-d").to_string(), "01".repeat(32)];
+    let (_, _, text) = reported(&fixture.revoke(json!({"sequence": 1, "agencies": keys})));
+    assert!(
+        text.contains("Agency agency-d is revoked") && text.contains("0101 is not the current key"),
+        "{text}"
+    );
+}
+
+#[test]
 fn node_stays_blocked_when_no_chain_is_reported() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);

@@ -260,6 +260,7 @@ fn own_certificate(
             None => certificate_from_elsewhere(ctx, agency, chain, keys, answer, orders),
         };
     };
+    check_not_evading_revocation(ctx, &subject, public_key, chain)?;
     let desired = DesiredCertificate {
         subject,
         public_key,
@@ -272,6 +273,28 @@ fn own_certificate(
         request: None,
     };
     certificate::ensure(ctx, &desired, &mut orders.certificates)
+}
+
+/// Fails if `key` is to replace a revoked key. Rights belong to the governance account, so a new key would regain them
+/// all, and cert-manager replaces keys without being asked.
+fn check_not_evading_revocation(ctx: &Context<'_>, subject: &Identity, key: NodeId, chain: &ChainFacts) -> Outcome<()> {
+    let revoked = &chain.consortium.revocations.agencies;
+    if revoked.is_empty() {
+        return Ok(());
+    }
+    let stored = ctx
+        .identity(subject)
+        .and_then(|it| inspect::first(it.certificate.as_deref()?).ok());
+    match stored.filter(|it| it.public_key != Some(key) && revoked.contains(&it.key_hash)) {
+        None => Ok(()),
+        Some(old) => Err(Hold::stalled(
+            Reason::KeyMismatch,
+            format!(
+                "the agency is revoked, so its new key gets no certificate. To admit it again, remove {} from spec.revocations.agencies of Consortium {} until the certificate is issued",
+                old.key_hash, chain.consortium.name
+            ),
+        )),
+    }
 }
 
 /// Returns the agency's stored certificate, if it is still trusted and valid. This is the fallback while no new one can

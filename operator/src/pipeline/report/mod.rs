@@ -33,7 +33,7 @@ use crate::plan::disruption::NamespaceSnapshot;
 use crate::plan::{Disruption, Identity, Step};
 use crate::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts,
-    conditions, progress_conditions,
+    abridge_list, conditions, progress_conditions,
 };
 
 /// The results of all planning stages, from which the objects' statuses are built.
@@ -220,7 +220,7 @@ impl StatusContext<'_> {
             (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat())
         };
         let (truth, reason, text) = if waiting.is_empty() {
-            (ConditionStatus::True, Reason::InSync, trusted(chain))
+            (ConditionStatus::True, Reason::InSync, trusted(chain, self.outcomes))
         } else {
             (ConditionStatus::False, reason, waiting.join("; "))
         };
@@ -268,7 +268,7 @@ impl StatusContext<'_> {
     }
 }
 
-fn trusted(chain: &ChainFacts) -> String {
+fn trusted(chain: &ChainFacts, outcomes: &Outcomes) -> String {
     let signs = chain.issuing.facts.fingerprint.get(..16).unwrap_or_default();
     let mut text = vec![match chain.trusted.len() {
         1 => format!("the chain certificate {signs} is trusted"),
@@ -277,5 +277,14 @@ fn trusted(chain: &ChainFacts) -> String {
     if chain.consortium.revocations != RevocationList::default() {
         text.push("all revocations are enforced".to_owned());
     }
+    // A mistyped hash must not look like a successful revocation.
+    let revoked = chain.consortium.revocations.agencies.iter().map(|key| {
+        let mut agencies = outcomes.agencies.values().flatten();
+        match agencies.find(|it| it.certificate.facts.key_hash == *key) {
+            Some(agency) => format!("Agency {} is revoked", agency.name),
+            None => format!("the revoked key {key} is not the current key of any Agency here"),
+        }
+    });
+    text.extend(abridge_list(revoked));
     text.join("; ")
 }

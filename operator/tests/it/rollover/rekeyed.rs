@@ -199,6 +199,22 @@ fn a_new_key_of_an_agency_gets_new_certificates() {
 }
 
 #[test]
+fn a_revoked_agency_gets_no_certificate_for_a_new_key() {
+    let mut fixture = Fixture::new();
+    let revoked = fixture.edge.key_hash("agency-a");
+    let list = json!({"sequence": 1, "agencies": [revoked.to_string()]});
+    fixture.spec(|spec| spec.revocations = serde_json::from_value(list).unwrap());
+    fixture.step();
+    fixture.rekey(&agency_a(), 1);
+    assert_eq!(not_ready(&fixture.step()), ["Agency/agency-a"]);
+    let stored = fixture.edge.observed.identities[&agency_a()]
+        .certificate
+        .as_ref()
+        .unwrap();
+    assert_eq!(inspect::first(stored).unwrap().key_hash, revoked);
+}
+
+#[test]
 fn a_wrong_key_of_an_agency_holds_only_the_agency() {
     for is_readable in [false, true] {
         let mut fixture = Fixture::new();
