@@ -209,7 +209,7 @@ impl Governance {
             // A change keeps its number while it has votes, even if other rules change meanwhile. When it passes, the shared
             // counter moves beyond every number that a vote can have carried.
             let open = self.newest_vote(subject).and_then(|vote| vote.number);
-            return open.unwrap_or(self.access_changes.saturating_add(1));
+            return open.unwrap_or_else(|| self.access_changes.saturating_add(1));
         }
         self.counters.get(subject).copied().unwrap_or(0).saturating_add(1)
     }

@@ -259,7 +259,7 @@ fn blacklist_follows_the_key_of_an_agency_and_not_its_name() {
     let admits =
         |issuer: &Authority| verify_client(&ders(&client(issuer, "sdk")), &trust(&[&root]), &blacklist, now()).is_ok();
     assert!(admits(&root.agency("agency-a")));
-    assert!(!admits(&root.agency_for("renamed", agency.key.clone(), |_| {})));
+    assert!(!admits(&root.agency_for("renamed", agency.key, |_| {})));
 }
 
 #[test]
