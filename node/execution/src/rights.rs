@@ -11,7 +11,7 @@ use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
 use revm::interpreter::{CallInputs, CallOutcome, CreateOutcome, Gas, InstructionResult, InterpreterResult};
 
 use crate::denial::DenialReason;
-use crate::host::Host;
+use crate::host::{Host, delegate_of};
 use crate::transaction::of_envelope;
 use crate::{InvalidReason, prices, system};
 
@@ -102,22 +102,6 @@ fn caller_of(frame: &FrameInput) -> Option<Address> {
         FrameInput::Create(inputs) => Some(inputs.caller()),
         FrameInput::Empty => None,
     }
-}
-
-/// Returns the contract whose code the signer chose to run: the one that the transaction deploys, or calls with input.
-/// A plain payment chooses no code, and a delegated account can change its code at any time.
-pub(crate) fn chosen_contract(host: &Host<'_>) -> Option<Address> {
-    match host.tx.kind.to() {
-        None => host.chain.callers.get(1).copied(),
-        Some(to) => (!host.tx.data.is_empty() && delegate_of(host, to).is_none()).then_some(*to),
-    }
-}
-
-/// Returns the contract to which `account` delegates (EIP-7702), if any. The account's code must already be loaded, as
-/// a callee's is.
-fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {
-    let account = host.journaled_state.inner.state.get(account)?;
-    account.info.code.as_ref()?.eip7702_address()
 }
 
 /// Makes a call static if the called contract's list of writers refuses it. Returns the reason to deny the call if

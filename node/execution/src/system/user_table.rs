@@ -11,7 +11,7 @@ use super::codes::{DONE, NO_PERMISSION};
 use super::permits;
 use super::rows::Rows;
 use super::storage::{Storage, UnmeteredReader};
-use crate::rights::chosen_contract;
+use crate::host::chosen_contract;
 use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
 use crate::tables::{Condition, Exception, Fields, Schema, check_key, json, stored_name};
 
