@@ -188,6 +188,10 @@ impl FileSystem for Disk {
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
+        // A real database has files in its folder, and a node takes an empty folder for a missing ledger.
+        if matches!(self.state().names.get(folder), Some(Entry::Database(_))) {
+            return Ok(vec![folder.join("CURRENT")]);
+        }
         Ok(self
             .state()
             .names

@@ -102,7 +102,7 @@ fn quorum_without_disks_begins_no_second_chain_if_it_has_checkpoint_files_or_get
 
 #[test]
 fn new_group_begins_after_a_blocked_link_and_a_restart() {
-    // Only 0 and 1 hear all the others, and so learn that the group is new.
+    // Only 0 and 1 hear all the others. They are f + 1 sealers, so 2 and 3 begin with them.
     let mut scenario = Setup {
         is_new: true,
         apart: vec![(2, 3)],
@@ -119,7 +119,7 @@ fn new_group_begins_after_a_blocked_link_and_a_restart() {
     // Less than the wait after which a quorum begins anyway.
     scenario.run(START_WAIT_MS / 2);
     assert_eq!(scenario.violation(), None);
-    assert_eq!(scenario.heights(), [1; 4]);
+    assert_eq!(scenario.heights(), [2; 4]);
 }
 
 #[test]
@@ -138,13 +138,16 @@ fn new_group_begins_at_once_when_a_quorum_knows_it_is_new() {
 #[test]
 fn sealer_is_not_live_while_its_abstention_is_undetermined() {
     let mut scenario = Setup::new(Pbft, 4).start();
+    // Without a block, node 2 would rightly conclude that the group is new.
+    scenario.submit(0, &[100]);
+    scenario.run(2_000);
     scenario.stop(3);
     scenario.wipe(2);
     scenario.start(2);
     scenario.run(2_000);
     assert_eq!(scenario.live_peers(0), [1]);
     scenario.start(3);
-    scenario.run(2_000);
+    scenario.run(30_000);
     assert_eq!(scenario.live_peers(0), [1, 2, 3]);
 }
 
