@@ -384,6 +384,8 @@ fn delegated_account_gets_no_table_right_from_its_caller() {
     let (mut chain, delegate) = delegated(&hex!("365f5f37 60205f365f5f6110045af1 60205ff3"));
     chain.agree(PERMISSION, &insert("_sys_cns_", &sender(7).to_string()));
     let name = Cns::insertCall::new(("Shop".into(), "1".into(), place(1).to_string(), String::new()));
+    assert_eq!(chain.code(7, delegate, name.abi_encode()), -50_000);
+    chain.agree(PERMISSION, &insert("_sys_cns_", &delegate.to_string()));
     assert_eq!(chain.code(7, owner(), name.abi_encode()), -50_000);
     assert_eq!(chain.code(7, delegate, name.abi_encode()), 1);
 }

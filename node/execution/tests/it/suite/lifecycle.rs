@@ -50,17 +50,21 @@ impl Chain {
     }
 }
 
-#[test]
-fn only_a_manager_of_a_create2_factory_manages_what_it_creates() {
-    let mut chain = Chain::new();
-    let factory = chain.deploy(sender(7), FACTORY);
-    // The constructor creates a child with CREATE, and returns one byte of code.
-    let init = [
+/// Returns a constructor that creates a child with CREATE, and returns one byte of code.
+fn parent_init_code() -> Vec<u8> {
+    [
         &hex!("6b")[..],
         &init_code(DESTROYER)[..],
         &hex!("5f52 600c60145ff0 60015ff3")[..],
     ]
-    .concat();
+    .concat()
+}
+
+#[test]
+fn only_a_manager_of_a_create2_factory_manages_what_it_creates() {
+    let mut chain = Chain::new();
+    let factory = chain.deploy(sender(7), FACTORY);
+    let init = parent_init_code();
     for (by, managers) in [(7_u8, vec![sender(7)]), (8, vec![])] {
         let salt = word(by.into());
         assert_eq!(
@@ -74,11 +78,23 @@ fn only_a_manager_of_a_create2_factory_manages_what_it_creates() {
 }
 
 #[test]
-fn any_signer_manages_what_a_factory_makes_with_create() {
+fn only_a_manager_of_a_create_factory_manages_what_it_creates() {
     let mut chain = Chain::new();
     let factory = chain.deploy(sender(7), &hex!("365f5f37 365f5ff0"));
-    assert_eq!(chain.call(sender(8), factory, init_code(STORE)).0, status::OK);
-    assert_eq!(chain.managers(created_by(factory, 1)), (0, vec![sender(8)]));
+    for (nonce, by, managers) in [(1, 7, vec![sender(7)]), (2, 8, vec![])] {
+        assert_eq!(chain.call(sender(by), factory, parent_init_code()).0, status::OK);
+        let made = created_by(factory, nonce);
+        assert_eq!(chain.managers(made), (0, managers.clone()));
+        assert_eq!(chain.managers(created_by(made, 1)), (0, managers));
+    }
+}
+
+#[test]
+fn deployer_manages_what_the_constructor_creates() {
+    let mut chain = Chain::new();
+    let (_, _, executed) = chain.transact(sender(7), None, parent_init_code());
+    let parent = executed.receipts[0].contract_address().unwrap();
+    assert_eq!(chain.managers(created_by(parent, 1)), (0, vec![sender(7)]));
 }
 
 #[test]

@@ -152,7 +152,9 @@ impl Tables {
         let signer = sender(9);
         let script = chain.deploy(signer, SCRIPT);
         let mut tables = Self { chain, script, signer };
-        assert_eq!(tables.code(&[create(TABLE_FACTORY, "t", "id", "a,b")]), 0);
+        // With two steps, the script is the table's creator.
+        let steps = [open(TABLE_FACTORY, "t"), create(TABLE_FACTORY, "t", "id", "a,b")];
+        assert_eq!(tables.code(&steps), 0);
         tables
     }
 

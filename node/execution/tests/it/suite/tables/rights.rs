@@ -111,14 +111,45 @@ fn contract_that_the_signer_did_not_address_must_be_listed() {
 }
 
 #[test]
-fn payee_of_a_writer_cannot_write_to_a_table() {
+fn contract_that_did_not_create_the_table_must_be_listed() {
     let mut tables = closed("t");
-    // Passes the code after these 23 bytes to 0x1002, and returns the result.
-    let code = hex!("60173803 8060175f39 60205f825f5f6110025af1 595ff3");
+    tables.signer = sender(7);
+    // It gains nothing from having the writer as its manager, from another table, or from creating this one again.
+    let foreign = tables.chain.deploy(sender(7), SCRIPT);
+    for (table, expected) in [("u", 0), ("t", -50_001)] {
+        let creation = script(&[create(TABLE_FACTORY, table, "id", "a")]);
+        assert_eq!(tables.code(&[(foreign, creation)]), expected);
+    }
+    let write = script(&[insert("k", "{}")]);
+    let detour = script(&[(tables.script, write.clone())]);
+    for input in [write.clone(), detour] {
+        assert_eq!(tables.code(&[(foreign, input)]), -50_000);
+    }
+    tables.chain.agree(PERMISSION, &grant("t", &foreign.to_string()));
+    assert_eq!(tables.code(&[(foreign, write)]), 1);
+}
+
+#[test]
+fn constructor_writes_to_the_tables_of_its_deployer() {
+    let mut tables = closed("t");
+    // Passes the code after these 20 bytes to 0x1002.
+    let code = hex!("60143803 8060145f39 5f5f825f5f6110025af1 00");
+    let init = [&code[..], &insert("k", r#"{"a":"2"}"#).1[..]].concat();
+    assert_eq!(tables.chain.transact(sender(7), None, init).0, status::OK);
+    assert_eq!(tables.column("k", "{}"), ["1", "2"]);
+}
+
+#[test]
+fn payee_of_a_writer_cannot_write_even_to_a_table_that_it_created() {
+    let mut tables = closed("u");
+    // Passes its input to 0x1001. Then passes the code after these 37 bytes to 0x1002, and returns the result.
+    let code = hex!("365f5f37 5f5f365f5f6110015af1 60253803 8060255f39 60205f825f5f6110025af1 595ff3");
+    let row = Crud::insertCall::new(("u".into(), "k".into(), "{}".into(), String::new()));
     let payee = tables
         .chain
-        .deploy(sender(6), &[&code[..], &insert("k", "{}").1[..]].concat());
-    for (input, expected) in [(vec![], -50_000), (vec![1], 1)] {
+        .deploy(sender(6), &[&code[..], &step(CRUD, row).1[..]].concat());
+    let (_, creation) = create(TABLE_FACTORY, "u", "id", "a");
+    for (input, expected) in [(creation, 1), (vec![], -50_000)] {
         let (_, output, _) = tables.chain.call(sender(7), payee, input);
         assert_eq!(output[..32], int(expected).to_be_bytes::<32>());
     }
