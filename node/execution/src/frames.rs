@@ -202,8 +202,7 @@ fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Resul
         }
         CreateScheme::Custom { address } => address,
     };
-    let is_create2 = matches!(creation.scheme(), CreateScheme::Create2 { .. });
-    let is_managed = system::signer_manages_creation(host, creator, is_create2).map_err(TransactError::State)?;
+    let is_managed = system::signer_manages_creation(host, creator).map_err(TransactError::State)?;
     host.chain.creations.insert(address, is_managed);
     creation.set_scheme(CreateScheme::Custom { address });
     Ok(())

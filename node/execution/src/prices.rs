@@ -67,7 +67,7 @@ pub(crate) const WRITER_CHECK_WORK: u64 = 100;
 /// The additional work (metered execution time) of a transaction's first check of a contract's list of writers, which
 /// computes slot numbers and reads cold storage.
 pub(crate) const COLD_WRITER_CHECK_WORK: u64 = 2_100;
-/// The work (metered execution time) of reading one manager of a factory that executes `CREATE2`.
+/// The work (metered execution time) of reading one manager of a factory that creates a contract.
 pub(crate) const MANAGER_CHECK_WORK: u64 = 2_100;
 /// The work (metered execution time) that a transaction must have used per byte of output for its receipt to keep that
 /// output.

@@ -150,13 +150,9 @@ fn locate_writer(host: &mut Host<'_>, contract: Address, account: Address) -> (T
 
 /// Returns whether the signer becomes the manager of a contract that `creator` is about to create.
 ///
-/// A CREATE2 address can be funded in advance, and anyone can be the first to call a public factory. The same holds for
-/// the addresses of whatever the new contract creates in turn.
-pub(crate) fn signer_manages_creation(
-    host: &mut Host<'_>,
-    creator: Address,
-    is_create2: bool,
-) -> Result<bool, StateError> {
+/// Anyone can be the first to call a public factory, and others may depend on the new contract or have funded its
+/// address. The same holds for whatever the new contract creates in turn.
+pub(crate) fn signer_manages_creation(host: &mut Host<'_>, creator: Address) -> Result<bool, StateError> {
     let signer = host.tx.caller;
     let account = host.journaled_state.inner.state.get(&creator);
     if let Some(account) = account
@@ -165,7 +161,7 @@ pub(crate) fn signer_manages_creation(
     {
         return Ok(*is_managed);
     }
-    if !is_create2 || creator == signer {
+    if creator == signer {
         return Ok(true);
     }
     let managers = managers::list(&mut UnmeteredReader(host), creator)?;

@@ -6,7 +6,7 @@
 //!                                        H + n its n-th further manager
 //! ```
 //!
-//! The signer of the creating transaction is a contract's first manager, except through the CREATE2 factory of
+//! The signer of the creating transaction is a contract's first manager, except through the factory of
 //! another account (see `checks::signer_manages_creation`).
 
 use althing_types::{Address, U256};
