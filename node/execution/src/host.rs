@@ -172,15 +172,6 @@ pub(crate) struct SlotCache {
     pub(crate) rows: HashMap<(Address, Address), (U256, U256)>,
 }
 
-/// Returns the contract whose code the signer chose to run: the one that the transaction deploys, or calls with input.
-/// A plain payment chooses no code, and a delegated account can change its code at any time.
-pub(crate) fn chosen_contract(host: &Host<'_>) -> Option<Address> {
-    match host.tx.kind.to() {
-        None => host.chain.callers.get(1).copied(),
-        Some(to) => (!host.tx.data.is_empty() && delegate_of(host, to).is_none()).then_some(*to),
-    }
-}
-
 /// Returns the contract to which `account` delegates (EIP-7702), if any. The account's code must already be loaded, as
 /// a callee's is.
 pub(crate) fn delegate_of(host: &Host<'_>, account: &Address) -> Option<Address> {

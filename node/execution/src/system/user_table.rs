@@ -1,17 +1,17 @@
 //! The operations on FISCO's user tables, shared by table handles and the CRUD contract 0x1002. A write returns the
 //! number of affected rows, or FISCO's code for a missing permission.
 
-use althing_governance::fisco_abi::DEPLOY_TABLE;
-use althing_types::Bytes;
+use althing_governance::fisco_abi::{DEPLOY_TABLE, TABLE_FACTORY};
 use althing_types::permissions::Permission;
+use althing_types::{Address, Bytes, StateError, U256};
 
 use super::access_table::Table;
 use super::budget::ContractError;
 use super::codes::{DONE, NO_PERMISSION};
 use super::permits;
 use super::rows::Rows;
-use super::storage::{Storage, UnmeteredReader};
-use crate::host::chosen_contract;
+use super::storage::{Storage, StorageReader, UnmeteredReader, account_in, slot_of};
+use crate::host::{Host, delegate_of};
 use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
 use crate::tables::{Condition, Exception, Fields, Schema, check_key, json, stored_name};
 
@@ -24,7 +24,7 @@ impl From<Exception> for ContractError {
 }
 
 /// Returns whether the transaction's signer may write to `table`, which is given by its stored name. Every account
-/// through which the call came must be a writer too, except for the contract that the signer chose (ADR 0068).
+/// through which the call came must be a writer too, except for the [`exempt_contract`] (ADR 0068).
 pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<bool, ContractError> {
     let signer = storage.signer();
     let height = storage.height();
@@ -35,21 +35,57 @@ pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<
     if list.is_open(&mut UnmeteredReader(storage.context), height)? {
         return Ok(true);
     }
-    let chosen = chosen_contract(storage.context);
+    let exempt = exempt_contract(storage.context, table)?;
     let mut depth = 1;
     while let Some(caller) = storage.context.chain.callers.get(depth).copied() {
         depth += 1;
         // The list is read first, so that every step of the loop is paid for.
-        if !list.admits(storage, caller, height)? && Some(caller) != chosen {
+        if !list.admits(storage, caller, height)? && Some(caller) != exempt {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
+/// Returns the contract that need not be on the list of `table`: the one that the transaction deploys, or the table's
+/// creator if the transaction calls it with input. With a plain payment, the signer does not choose to run any code.
+fn exempt_contract(host: &mut Host<'_>, table: &str) -> Result<Option<Address>, StateError> {
+    let Some(to) = host.tx.kind.to().copied() else {
+        return Ok(host.chain.callers.get(1).copied());
+    };
+    let creator = UnmeteredReader(host).read(TABLE_FACTORY, creator_slot(table))?;
+    let is_creator = !creator.is_zero() && account_in(creator) == to;
+    Ok((is_creator && !host.tx.data.is_empty()).then_some(to))
+}
+
+/// Returns the slot of 0x1001 that holds the contract that created `table`. It cannot collide with the slots of
+/// [`Rows`], because a table's name has no `/`.
+fn creator_slot(table: &str) -> U256 {
+    slot_of(&[table.as_bytes()])
+}
+
+/// Records `caller` as the creator of `table` if it is a contract. A delegated account does not count, because it can
+/// change its code at any time. [`CREATION_GAS`] covers this write.
+fn record_creator(storage: &mut Storage<'_, '_>, table: &str, caller: Address) -> Result<(), ContractError> {
+    if caller == storage.signer() || delegate_of(storage.context, &caller).is_some() {
+        return Ok(());
+    }
+    let mut prepaid = Storage {
+        context: &mut *storage.context,
+        budget: None,
+        is_static: storage.is_static,
+    };
+    prepaid.write(
+        TABLE_FACTORY,
+        creator_slot(table),
+        U256::from_be_bytes(caller.into_word().0),
+    )
+}
+
 /// Creates a user table. Returns 0 on success, or a FISCO error code if the table exists or the signer may not deploy.
 pub(super) fn create(
     storage: &mut Storage<'_, '_>,
+    caller: Address,
     name: &[u8],
     key_field: &[u8],
     value_fields: &[u8],
@@ -68,6 +104,7 @@ pub(super) fn create(
         return Ok(NO_PERMISSION);
     }
     rows.append(storage, &row)?;
+    record_creator(storage, &name, caller)?;
     Ok(0)
 }
 

@@ -6,7 +6,7 @@ use super::row::{Fields, text_bytes};
 pub(crate) const HANDLE_GAS: u64 = 300;
 /// The gas for each field of a row, entry or schema that is decoded, checked or copied.
 pub(crate) const FIELD_GAS: u64 = 64;
-/// The gas for creating a table, which covers validating the longest allowed list of fields.
+/// The gas for creating a table, which covers validating the longest allowed list of fields and recording the creator.
 pub(crate) const CREATION_GAS: u64 = 24_000;
 pub(crate) const PARSED_BYTE_GAS: u64 = 24;
 /// The gas per byte of JSON output. A receipt drops output that cost less than `OUTPUT_BYTE_WORK` per byte, so exactly

@@ -48,7 +48,8 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
         }
         Some(createTableCall::SELECTOR) => {
             let (Text(name), Text(key_field), Text(value_fields)) = arguments::<createTableCall>(input)?;
-            match user_table::create(&mut call.storage(), name, key_field, value_fields)? {
+            let caller = call.caller;
+            match user_table::create(&mut call.storage(), caller, name, key_field, value_fields)? {
                 NO_PERMISSION if is_kv => {
                     return Err(Exception::TableNotWritable(DEPLOY_TABLE.as_bytes().into()).into());
                 }
