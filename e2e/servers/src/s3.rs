@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use rustix::process::Signal;
+use serde_json::json;
 use tempfile::TempDir;
 
 use crate::process::{Process, free_port, program, until};
@@ -85,6 +86,38 @@ impl S3 {
         filer.read_to_string(&mut answer)?;
         ensure!(answer.starts_with("HTTP/1.0 201"), "{answer}");
         Ok(TcpStream::connect((address, self.process.port)).map(drop)?)
+    }
+
+    /// Turns on Object Lock for the bucket, and forbids all deletions in it. The server must listen on loopback.
+    pub fn lock_bucket(&self) -> anyhow::Result<()> {
+        self.configure(
+            "versioning",
+            "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>",
+        )?;
+        self.configure(
+            "object-lock",
+            "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
+             <Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>",
+        )?;
+        // SeaweedFS checks a request that deletes several objects against the bucket, and not against each object.
+        let resources = ["", "/*"].map(|objects| format!("arn:aws:s3:::{}{objects}", Self::BUCKET));
+        let denial = json!({"Effect": "Deny", "Principal": "*", "Action": "s3:DeleteObject", "Resource": resources});
+        let policy = json!({"Version": "2012-10-17", "Statement": [denial]});
+        self.configure("policy", &policy.to_string())
+    }
+
+    /// Replaces one setting of the bucket, with a request that curl signs.
+    fn configure(&self, setting: &str, body: &str) -> anyhow::Result<()> {
+        let ended = Command::new("curl")
+            .args(["-sS", "--fail-with-body", "--max-time", "30", "--noproxy", "*"])
+            .args(["--aws-sigv4", "aws:amz:us-east-1:s3", "--user"])
+            .arg(format!("{}:{}", Self::ACCESS_KEY, Self::SECRET_KEY))
+            .args(["-H", "x-amz-content-sha256:UNSIGNED-PAYLOAD"])
+            .args(["-H", "content-type:text/plain", "-X", "PUT", "--data-binary", body])
+            .arg(format!("http://127.0.0.1:{}/{}?{setting}=", self.port(), Self::BUCKET))
+            .output()?;
+        ensure!(ended.status.success(), "set the bucket's {setting}: {ended:?}");
+        Ok(())
     }
 
     pub const fn port(&self) -> u16 {

@@ -466,10 +466,28 @@ async fn schedule_goes_on_after_an_outage_of_s3() {
     let height = scene.rpc(0).height().await.unwrap();
     assert_eq!(scene.listed().await, [(height, true)]);
     scene.althing("backup verify").await.unwrap();
+
+    // With Object Lock and without the permission to delete, backups succeed and the old ones stay.
+    let cleanup_failed = "althing_backup_cleanup_failed{group=\"1\"}";
+    s3.lock_bucket().unwrap();
+    scene.althing("backup now --full").await.unwrap();
+    scene.althing("backup now --full").await.unwrap();
+    assert_eq!(scene.listed().await, [(height, true); 3]);
+    let locked = scene.commit().await;
+    scene.althing("backup now").await.unwrap();
+    let height = scene.rpc(0).height().await.unwrap();
+    has_failed(0.0).await;
+    let is_reported = || async {
+        let is_denial = |line: &str| line.contains("cannot be deleted") && line.contains("AccessDenied");
+        node.metric(cleanup_failed).await == Some(1.0) && node.log().lines().any(is_denial)
+    };
+    until("the report of the failed clean-up", COMMAND, is_reported)
+        .await
+        .unwrap();
     assert!(!node.log().contains(S3::SECRET_KEY));
     scene.lose_disks(0..1).await;
     scene.starts_and_stands_at(height).await;
-    assert!(scene.has(0, during).await);
+    assert!(scene.has(0, during).await && scene.has(0, locked).await);
 }
 
 #[tokio::test]

@@ -1,7 +1,8 @@
 //! Backups of one node's ledger: a full target, damage, kills, and ledgers that lack their older blocks. e2e/tests/local has the returns of groups.
 
 use std::fs;
-use std::io::{self, Write};
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -258,6 +259,93 @@ fn hidden_or_planted_indexes_cost_no_backup() {
     assert!(refusal.contains("no backup can follow"), "{refusal}");
     fs::remove_file(last).unwrap();
     reaches(&folder, "verify", height);
+}
+
+/// Amazon S3 requires a checksum in a bucket with Object Lock. SeaweedFS does not, so this test reads the request.
+#[test]
+fn upload_to_s3_carries_a_checksum() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("endpoint=http://{}", listener.local_addr().unwrap());
+    let folder = backed_up(Folder::new(), None, &endpoint);
+    folder.replace("config.ini", "target=target", "target=s3://ledgers/trade");
+    folder.write("backup/access-key-id", "id");
+    folder.write("backup/secret-access-key", "secret");
+    let server = std::thread::spawn(move || {
+        loop {
+            let (mut stream, _) = listener.accept().unwrap();
+            let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+            let head = lines.take_while(|it| !it.is_empty()).collect::<Vec<_>>().join("\n");
+            if head.starts_with("PUT ") {
+                return head;
+            }
+            let empty = b"HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n<ListBucketResult></ListBucketResult>";
+            stream.write_all(empty).unwrap();
+        }
+    });
+    start(&folder).until("an upload", |_| server.is_finished());
+    let head = server.join().unwrap();
+    assert!(head.contains("\nx-amz-checksum-sha256: "), "{head}");
+}
+
+#[test]
+fn backup_after_an_interrupted_one_reuses_no_name_of_a_part() {
+    let folder = backed_up(Folder::new(), None, "keep=9");
+    let target = folder.file("target");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let mut account = Account::new(&running, 1);
+    for words in ["now --full", "now"] {
+        let before = files(&target);
+        let height = load(&mut account, 1, 1);
+        reaches(&folder, words, height);
+        let mut added = files(&target);
+        added.retain(|it| !before.contains(it));
+        added.sort();
+        // An attempt that is killed just before its end leaves its parts, but no index.
+        let [index, part] = added.try_into().unwrap();
+        fs::remove_file(index).unwrap();
+        reaches(&folder, words, height);
+        assert!(!part.exists(), "{words}: {part:?}");
+        reaches(&folder, "verify", height);
+    }
+}
+
+/// Otherwise a bucket's lifecycle rule would expire the only backup of such a ledger.
+#[test]
+fn ledger_without_new_blocks_gets_new_full_backups() {
+    let folder = backed_up(Folder::new(), None, "interval=1\nfull_interval=1\nkeep=99");
+    start(&folder).until("a second full backup", |_| {
+        let objects = files(&folder.file("target"));
+        objects.iter().any(|it| it.ends_with("index/00000002-00000000"))
+    });
+}
+
+#[test]
+fn expiry_of_the_oldest_objects_breaks_no_later_backup_or_restore() {
+    let folder = backed_up(Folder::new(), None, "keep=9");
+    folder.replace("conf/group.1.genesis", "snapshot_interval=50", "snapshot_interval=10");
+    let expire = |prefix: &str| {
+        let mut objects = files(&folder.file("target"));
+        objects.retain(|it| it.to_str().unwrap().contains(prefix));
+        assert!(!objects.is_empty(), "{prefix}");
+        objects.iter().for_each(|it| fs::remove_file(it).unwrap());
+    };
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let mut account = Account::new(&running, 1);
+    reaches(&folder, "now", load(&mut account, 5, 1));
+    // The only series loses its full backup, so the node begins series 2.
+    expire("index/00000001-00000000");
+    reaches(&folder, "now", 5);
+    reaches(&folder, "verify", 5);
+    reaches(&folder, "now", load(&mut account, 1, 1));
+    reaches(&folder, "now --full", load(&mut account, 7, 1));
+    running.stop();
+    // Parts are older than their index. A restore to a height below the snapshot of series 3 prefers series 2.
+    expire("parts/00000002/00000000-");
+    reaches(&folder, "restore --height 4", 4);
 }
 
 #[test]
