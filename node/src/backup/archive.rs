@@ -1,14 +1,14 @@
 //! Reads and writes the objects of one ledger's backups in a *target*, a folder or an S3 bucket (spec/ledger.md 9).
 //!
 //! ```text
-//! NODE/groupN-GENESIS/index/SERIES-NUMBER         a backup; number 0 is the full one, and the others add blocks to it
-//! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART    its snapshot or blocks
+//! NODE/groupN-GENESIS/index/SERIES-NUMBER                a backup; number 0 is the full one, the others add blocks
+//! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART-ATTEMPT   its snapshot or blocks
 //! ```
 //!
 //! Each object is compressed and then encrypted. Its name is authenticated too, so that one object cannot be
 //! substituted for another.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ use crate::os::one_line::one_line;
 const KEY_BYTES_MIN: usize = 32;
 /// The length to which error messages from the backup server are truncated, since they are untrusted.
 const ERROR_CHARS_MAX: usize = 500;
-/// The maximum number of backups that are listed from the backup storage. It is well above a year of one backup per
+/// The maximum number of objects that are listed from the backup storage. It is well above a year of one backup per
 /// minute.
 const LISTED_MAX: usize = 2_000_000;
 
@@ -81,7 +81,7 @@ impl Name {
     }
 
     fn part(self, part: u64) -> String {
-        format!("parts/{:08}/{:08}-{part:08}", self.series, self.number)
+        format!("{}/{:08}-{part:08}", parts_folder(self.series), self.number)
     }
 }
 
@@ -92,8 +92,8 @@ pub(crate) struct Index {
     /// The ledger's storage format at the time of the backup. Backups have no separate format version.
     pub(crate) format: u32,
     pub(crate) name: Name,
-    /// A random id that is authenticated with each data object (part) of the backup. It distinguishes the parts from
-    /// those that a failed attempt left under the same names.
+    /// A random id that is authenticated with each data object (part) of the backup. The names of the parts end
+    /// with its first digits, so that they never overwrite those that a failed attempt has left.
     pub(crate) attempt: B256,
     /// For an incremental backup, the `attempt` id of its full backup. `None` for a full backup.
     pub(crate) base: Option<B256>,
@@ -107,8 +107,7 @@ pub(crate) struct Index {
     /// The digests of the chain's quorum-recovery documents up to the backup's last block.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) recoveries: Vec<B256>,
-    /// The height of the last block in the full backup that this one is, or builds on.
-    pub(crate) full_height: u64,
+    /// The time of the full backup that this one is, or builds on.
     pub(crate) full_ms: u64,
     /// The first block in the full backup that this one is, or builds on, or `None` if it has all blocks from the
     /// start.
@@ -136,6 +135,8 @@ pub(crate) struct SavedSnapshot {
 /// The backups found in a folder or S3 bucket: for each series (a full backup and its increments), the numbers of its
 /// backups in ascending order.
 pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
+
+type Paths = futures::stream::BoxStream<'static, object_store::Result<Path>>;
 
 /// Access to one ledger's encrypted backups in a folder or S3 bucket. Its methods block, and must not be called from an
 /// async runtime.
@@ -252,6 +253,12 @@ impl Archive {
                 Some((series.parse::<u32>().ok()?, number.parse::<u32>().ok()?))
             });
         let mut names: Vec<_> = self.wait(names.try_collect())?;
+        // A truncated listing lacks the newest backups, whose names would then be used again.
+        ensure!(
+            names.len() < LISTED_MAX,
+            "{} has {LISTED_MAX} objects or more; delete the oldest, or let a lifecycle rule expire them",
+            self.shown("index")
+        );
         names.sort_unstable();
         let mut listing = Listing::new();
         for (series, number) in names.into_iter().flatten() {
@@ -265,13 +272,14 @@ impl Archive {
         let packed = lz4_flex::block::compress_prepend_size(plain);
         let sealed = self.cipher.seal(&context(object, attempt), &packed);
         let bytes = sealed.len() as u64;
-        self.wait(self.store.put(&self.path(object), sealed.into()))?;
+        self.wait(self.store.put(&self.path(&stored_name(object, attempt)), sealed.into()))?;
         Ok(bytes)
     }
 
     fn get(&self, object: &str, attempt: B256) -> anyhow::Result<Vec<u8>> {
-        let path = self.path(object);
-        let shown = self.shown(object);
+        let stored = stored_name(object, attempt);
+        let path = self.path(&stored);
+        let shown = self.shown(&stored);
         let sealed = self.wait(async {
             match self.store.get(&path).await {
                 Ok(found) if found.meta.size > OBJECT_BYTES_MAX as u64 => Ok(Some(bytes::Bytes::new())),
@@ -297,9 +305,17 @@ impl Archive {
         Ok(())
     }
 
-    /// Deletes the data objects that a failed backup has already written.
-    pub(crate) fn abandon(&self, index: &Index) -> anyhow::Result<()> {
-        self.delete_each((0..index.parts).map(|part| index.name.part(part)))
+    /// Tries to delete the data objects (parts) that failed attempts at the backup `name` have left. If the target
+    /// refuses, they only take up space until their series is deleted.
+    pub(crate) fn discard_attempts(&self, name: Name) {
+        let folder = parts_folder(name.series);
+        let start = self.path(&format!("{folder}/{:08}", name.number));
+        let parts = self.store.list_with_offset(Some(&self.path(&folder)), &start);
+        let paths = parts.map_ok(|found| found.location);
+        // The offset only shortens the listing, which may still have parts of other backups.
+        let prefix = format!("{start}-");
+        let left = paths.try_filter(move |path| std::future::ready(path.to_string().starts_with(&prefix)));
+        let _ = self.delete(left.boxed());
     }
 
     /// Completes a backup by writing its index object, which makes it visible to restores.
@@ -313,9 +329,11 @@ impl Archive {
         let (oldest, newest) = format::readable().into_inner();
         ensure!(
             (oldest..=newest).any(|it| index["format"] == it),
-            "{} has format {}, and this program reads format {oldest} to {newest}; install the program that wrote it",
-            self.shown_index(name),
-            index["format"]
+            OtherFormat(format!(
+                "{} has format {}, and this program reads format {oldest} to {newest}; install the program that wrote it",
+                self.shown_index(name),
+                index["format"]
+            ))
         );
         Ok(serde_json::from_value(index)?)
     }
@@ -324,34 +342,46 @@ impl Archive {
         self.get(&index.name.part(part), index.attempt)
     }
 
-    /// Deletes all backup series (each a full backup and its increments) except those in `kept`, and any parts left by
-    /// an interrupted earlier deletion.
-    pub(crate) fn retain(&self, listing: &Listing, kept: &[u64]) -> anyhow::Result<()> {
-        for (&series, numbers) in listing.iter().filter(|(series, _)| !kept.contains(series)) {
-            self.delete_each(numbers.iter().map(|&number| Name { series, number }.index()))?;
-        }
+    /// Returns whether the target still has every data object (part) of these backups of one series.
+    pub(crate) fn has_parts<'a>(
+        &self,
+        series: u64,
+        mut indexes: impl Iterator<Item = &'a Index>,
+    ) -> anyhow::Result<bool> {
+        let found: HashSet<Path> = self.wait(self.parts_of(series).take(LISTED_MAX).try_collect())?;
+        Ok(indexes.all(|index| {
+            let mut names = (0..index.parts).map(|part| stored_name(&index.name.part(part), index.attempt));
+            names.all(|name| found.contains(&self.path(&name)))
+        }))
+    }
+
+    fn parts_of(&self, series: u64) -> Paths {
+        let parts = self.store.list(Some(&self.path(&parts_folder(series))));
+        parts.map_ok(|found| found.location).boxed()
+    }
+
+    /// Deletes the indexes of the backups `numbers` of a series, after which no restore finds them.
+    pub(crate) fn delete_indexes(&self, series: u64, numbers: &[u64]) -> anyhow::Result<()> {
+        let names = numbers.iter().map(|&number| Name { series, number });
+        let paths: Vec<_> = names.map(|name| Ok(self.path(&name.index()))).collect();
+        self.delete(futures::stream::iter(paths).boxed())
+    }
+
+    /// Deletes the data objects (parts) of all series that are not in `kept` and are older than the newest one in it.
+    pub(crate) fn retain_parts(&self, kept: &[u64]) -> anyhow::Result<()> {
         let newest = kept.iter().max().copied().unwrap_or(0);
         let folders = self.wait(self.store.list_with_delimiter(Some(&self.path("parts"))))?;
         for folder in folders.common_prefixes {
             let series = folder.filename().and_then(|name| name.parse().ok());
             if let Some(series) = series.filter(|series| *series < newest && !kept.contains(series)) {
-                self.delete_parts(series)?;
+                self.delete(self.parts_of(series))?;
             }
         }
         Ok(())
     }
 
-    pub(crate) fn delete_parts(&self, series: u64) -> anyhow::Result<()> {
-        let parts = self.store.list(Some(&self.path(&format!("parts/{series:08}"))));
-        self.delete(parts.map_ok(|found| found.location).boxed())
-    }
-
-    fn delete_each(&self, objects: impl Iterator<Item = String>) -> anyhow::Result<()> {
-        let paths: Vec<_> = objects.map(|object| Ok(self.path(&object))).collect();
-        self.delete(futures::stream::iter(paths).boxed())
-    }
-
-    fn delete(&self, paths: futures::stream::BoxStream<'static, object_store::Result<Path>>) -> anyhow::Result<()> {
+    /// Deletes objects, and stops at the first failure.
+    fn delete(&self, paths: Paths) -> anyhow::Result<()> {
         self.wait(self.store.delete_stream(paths).try_for_each(|_| async { Ok(()) }))
     }
 }
@@ -361,6 +391,24 @@ impl Archive {
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Unusable(String);
+
+/// The error for a backup whose storage format this program does not read.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct OtherFormat(String);
+
+fn parts_folder(series: u64) -> String {
+    format!("parts/{series:08}")
+}
+
+/// Returns the name under which an object is stored. That of a part ends with 16 digits of its attempt's id. For an
+/// index, `attempt` is zero and nothing is added.
+fn stored_name(object: &str, attempt: B256) -> String {
+    if attempt == B256::ZERO {
+        return object.to_owned();
+    }
+    format!("{object}-{:.16}", alloy_primitives::hex::encode(attempt))
+}
 
 fn context(object: &str, attempt: B256) -> Vec<u8> {
     [attempt.as_slice(), object.as_bytes()].concat()

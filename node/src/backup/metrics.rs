@@ -10,12 +10,13 @@ use crate::group::Group;
 
 type Gauges = Family<Vec<(&'static str, String)>, Gauge>;
 
-/// The per-group gauges for the age, the interval and the failure of backups.
+/// The per-group gauges for the age, the interval and the failure of backups, and for the failure to delete old ones.
 #[derive(Debug, Default)]
 pub(crate) struct BackupMetrics {
     age: Gauges,
     interval: Gauges,
     failed: Gauges,
+    cleanup_failed: Gauges,
 }
 
 impl BackupMetrics {
@@ -27,10 +28,12 @@ impl BackupMetrics {
         r.register_with_unit("backup_interval", help, Unit::Seconds, self.interval.clone());
         let help = "1 if the last attempt at a backup failed";
         r.register("backup_failed", help, self.failed.clone());
+        let help = "1 if old backups could not be deleted after the last good backup";
+        r.register("backup_cleanup_failed", help, self.cleanup_failed.clone());
     }
 
     pub(crate) fn sample(&self, running: &[Arc<Group>]) {
-        [&self.age, &self.interval, &self.failed]
+        [&self.age, &self.interval, &self.failed, &self.cleanup_failed]
             .into_iter()
             .for_each(Family::clear);
         for (id, schedule) in running.iter().filter_map(|group| Some((group.id(), group.backups()?))) {
@@ -43,6 +46,7 @@ impl BackupMetrics {
             set(&self.age, schedule.age_seconds());
             set(&self.interval, schedule.interval_seconds);
             set(&self.failed, schedule.status().error.is_some().into());
+            set(&self.cleanup_failed, schedule.has_cleanup_failed().into());
         }
     }
 }

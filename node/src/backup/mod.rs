@@ -10,7 +10,8 @@
 //! ```
 //!
 //! Invariants: a backup exists only once its index does, which is written last. A restored ledger is put in place only
-//! when it is complete, and never beside an outdated vote log.
+//! when it is complete, and never beside an outdated vote log. No backup needs to overwrite or delete an object in
+//! order to succeed.
 
 pub(crate) mod archive;
 mod lost;

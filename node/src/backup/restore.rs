@@ -259,9 +259,9 @@ impl Restore<'_> {
         if *newest.states().end() <= committed_base {
             return Ok(Some((newest, last)));
         }
-        let older = all
-            .flatten()
-            .find(|(series, usable)| *usable >= last && *series.states().end() <= committed_base);
+        let older = all.flatten().find(|(series, usable)| {
+            *usable >= last && *series.states().end() <= committed_base && series.has_parts_up_to(last)
+        });
         Ok(Some((older.map_or(newest, |(series, _)| series), last)))
     }
 

@@ -14,11 +14,11 @@ use anyhow::{Context, ensure};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
-use tracing::error;
+use tracing::{error, warn};
 
 use super::archive::{Archive, Location};
 use super::lock;
-use super::take::{Backup, MissingBlock};
+use super::take::{Backup, MissingBlock, Taken};
 use crate::os::clock::{Clock, unix_seconds};
 use crate::os::durable;
 use crate::os::one_line::one_line;
@@ -46,6 +46,9 @@ struct Record {
     /// restarts and changes of target, so that they do not reset the reported age.
     since: u64,
     status: BackupStatus,
+    /// Whether old backups could not be deleted after the last successful one. Each start finds this out anew.
+    #[serde(skip)]
+    has_cleanup_failed: bool,
 }
 
 impl Record {
@@ -53,7 +56,12 @@ impl Record {
         let since = found.as_ref().map_or(now, |it| it.since);
         let status = found.filter(|it| it.place == place).map(|it| it.status);
         let status = status.unwrap_or_default();
-        Self { place, since, status }
+        Self {
+            place,
+            since,
+            status,
+            has_cleanup_failed: false,
+        }
     }
 }
 
@@ -100,6 +108,11 @@ impl Schedule {
     /// Returns the seconds since the last successful backup, or since the first attempt if none has succeeded.
     pub(crate) fn age_seconds(&self) -> u64 {
         unix_seconds().saturating_sub(self.record.lock().since)
+    }
+
+    /// Returns whether old backups could not be deleted after the last successful backup.
+    pub(crate) fn has_cleanup_failed(&self) -> bool {
+        self.record.lock().has_cleanup_failed
     }
 
     /// Cancels any backup in progress, and waits for the thread to end.
@@ -176,7 +189,20 @@ impl Worker {
                 .ok()
                 .and_then(|it| it[..].try_into().ok()),
         };
-        backup.take()
+        let Taken { good, cleanup } = backup.take()?;
+        let had_failed = std::mem::replace(&mut self.record.lock().has_cleanup_failed, cleanup.is_err());
+        if let Err(error) = cleanup
+            && !had_failed
+            && !self.stop.is_cancelled()
+        {
+            warn!(
+                "group {} is backed up, but older backups cannot be deleted: {}. If deletions are forbidden on purpose, let a \
+                 lifecycle rule expire them (docs/operations/ledger-backups.md)",
+                self.location.group,
+                one_line(&error)
+            );
+        }
+        Ok(good)
     }
 
     fn record(&self, outcome: anyhow::Result<GoodBackup>) {

@@ -54,6 +54,15 @@ impl<'a> Series<'a> {
         Ok(opened)
     }
 
+    /// Returns whether the target still has the parts with the blocks up to `height`. A bucket's lifecycle rule can
+    /// expire them before their index. A target that does not answer counts as lacking them.
+    pub(crate) fn has_parts_up_to(&self, height: u64) -> bool {
+        let increments = self.increments.iter();
+        let needed = increments.filter(|it| it.block_parts.first().is_some_and(|first| *first <= height));
+        let indexes = std::iter::once(&self.full).chain(needed);
+        self.archive.has_parts(self.full.name.series, indexes).unwrap_or(false)
+    }
+
     fn read<T: Decodable>(&self, index: &Index, part: u64) -> Result<Vec<T>, JoinError> {
         let before = index
             .base

@@ -11,10 +11,10 @@ use althing_replica::env::CpuTimer;
 use althing_replica::join::{JoinError, Source, StoredLedger};
 use althing_types::B256;
 use althing_types::backup::{BackupConfig, GoodBackup};
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
 use tracing::info;
 
-use super::archive::{Archive, Index, Listing, Name, SavedSnapshot, Unusable};
+use super::archive::{Archive, Index, Listing, Name, OtherFormat, SavedSnapshot, Unusable};
 use super::first_block;
 use crate::os::cpu::thread_time;
 use crate::os::pause::pause;
@@ -98,6 +98,12 @@ impl MissingBlock {
     }
 }
 
+/// A successful backup, with the result of deleting older ones. The backup is good even if that has failed.
+pub(super) struct Taken {
+    pub(super) good: GoodBackup,
+    pub(super) cleanup: anyhow::Result<()>,
+}
+
 /// The inputs for taking one backup of a ledger.
 pub(super) struct Backup<'a> {
     pub(super) archive: &'a Archive,
@@ -111,7 +117,7 @@ pub(super) struct Backup<'a> {
 }
 
 impl Backup<'_> {
-    pub(super) fn take(&self) -> anyhow::Result<GoodBackup> {
+    pub(super) fn take(&self) -> anyhow::Result<Taken> {
         let archive = self.archive;
         let mut listing = archive.list()?;
         let (series, numbers) = listing
@@ -149,12 +155,13 @@ impl Backup<'_> {
                 // of space.
                 if next == Next::Increment {
                     self.increment(&newest, &head)?;
+                    listing.entry(series).or_default().push(newest.name.number + 1);
                 }
                 let age_seconds = self.now_ms.saturating_sub(newest.full_ms) / 1_000;
                 // An archive node can restore only a backup that begins at block 1.
                 let has_gained_old_blocks = newest.first.is_some() && first_block(self.ledger).is_none();
-                has_gained_old_blocks
-                    || (age_seconds >= self.config.full_interval_seconds && head.height > newest.full_height)
+                // A ledger without new blocks gets full backups too, or a lifecycle rule would expire its only one.
+                has_gained_old_blocks || age_seconds >= self.config.full_interval_seconds
             }
             _ => true,
         };
@@ -169,10 +176,10 @@ impl Backup<'_> {
             listing.insert(series + 1, vec![0]);
         }
         // This runs after every backup, because the last deletion may have been interrupted.
-        let deleted = self.kept(&listing).and_then(|kept| archive.retain(&listing, &kept));
-        deleted.context("the backup is written, but older ones cannot be deleted")?;
+        let cleanup = self.delete_old_series(&listing);
         let taken_at = self.now_ms / 1_000;
-        Ok(GoodBackup { taken_at, height })
+        let good = GoodBackup { taken_at, height };
+        Ok(Taken { good, cleanup })
     }
 
     /// Returns whether a series has no gaps and its newest backup belongs to its full backup. They can mismatch if an
@@ -193,29 +200,47 @@ impl Backup<'_> {
         }
     }
 
-    /// Returns the backup series (each a full backup and its increments) to keep: the newest `keep` readable ones, and
-    /// any with blocks that the chain has abandoned, since no ledger has those any more.
-    fn kept(&self, listing: &Listing) -> anyhow::Result<Vec<u64>> {
-        let head = self.ledger.head();
+    /// Deletes all backup series (each a full backup and its increments) except the newest `keep` readable ones and
+    /// those that [`Self::must_keep`] names.
+    ///
+    /// It stops at the first failure, so its cost does not grow with the series that pile up in a target that refuses
+    /// deletions. It begins with the oldest series, whose retention period in a write-once bucket ends first.
+    fn delete_old_series(&self, listing: &Listing) -> anyhow::Result<()> {
+        let mut remaining = listing.iter();
         let mut wanted = self.config.keep;
         let mut kept = Vec::new();
-        for (&series, numbers) in listing.iter().rev() {
-            let number = numbers.last().copied().filter(|_| wanted == 0).unwrap_or(0);
-            let is_kept = match self.opened(Name { series, number }) {
-                Ok(full) if wanted > 0 => {
-                    wanted -= u32::from(full.is_some());
-                    true
-                }
-                Ok(Some(last)) => {
-                    last.height > head.height || self.hash_at(last.height, &head)?.is_some_and(|it| it != last.hash)
-                }
-                Ok(None) => false,
-                // The index has another format, or the target did not respond, so keep the series.
-                Err(_) => true,
-            };
-            kept.extend(is_kept.then_some(series));
+        while wanted > 0
+            && let Some((&series, _)) = remaining.next_back()
+        {
+            match self.opened(Name { series, number: 0 }) {
+                Err(error) if error.is::<OtherFormat>() => {}
+                full => wanted -= u32::from(full?.is_some()),
+            }
+            kept.push(series);
         }
-        Ok(kept)
+        for (&series, numbers) in remaining {
+            let number = numbers.last().copied().unwrap_or(0);
+            if self.must_keep(Name { series, number })? {
+                kept.push(series);
+            } else {
+                self.archive.delete_indexes(series, numbers)?;
+            }
+        }
+        self.archive.retain_parts(&kept)
+    }
+
+    /// Returns whether the old series that ends with the backup `last` must stay: it has another format, or it has
+    /// blocks that the chain has abandoned, which no ledger has any more.
+    fn must_keep(&self, last: Name) -> anyhow::Result<bool> {
+        let head = self.ledger.head();
+        match self.opened(last) {
+            Ok(Some(last)) => {
+                Ok(last.height > head.height || self.hash_at(last.height, &head)?.is_some_and(|it| it != last.hash))
+            }
+            Ok(None) => Ok(false),
+            Err(error) if error.is::<OtherFormat>() => Ok(true),
+            Err(error) => Err(error),
+        }
     }
 
     fn hash_at(&self, height: u64, head: &Head) -> anyhow::Result<Option<B256>> {
@@ -243,8 +268,6 @@ impl Backup<'_> {
     }
 
     fn full(&self, series: u64) -> anyhow::Result<u64> {
-        // The remains of a killed attempt may be what fills the target.
-        self.archive.delete_parts(series)?;
         // Keep pruning from deleting any block during the backup.
         let _hold = self.ledger.hold(0);
         let head = self.ledger.head();
@@ -264,7 +287,6 @@ impl Backup<'_> {
         };
         let index = Index {
             base: newest.base.or(Some(newest.attempt)),
-            full_height: newest.full_height,
             full_ms: newest.full_ms,
             first: newest.first,
             ..self.index(name, head)?
@@ -288,7 +310,6 @@ impl Backup<'_> {
             hash: head.hash,
             block_ms: head.unix_ms(),
             recoveries: self.recoveries(head)?,
-            full_height: head.height,
             full_ms: self.now_ms,
             first: first_block(self.ledger),
             snapshot: None,
@@ -299,6 +320,8 @@ impl Backup<'_> {
     /// Writes a backup with the blocks from `first` on, and with the snapshot at height `base` if given. Returns the
     /// height of its last block.
     fn write(&self, first: u64, base: Option<u64>, mut index: Index) -> anyhow::Result<u64> {
+        // The remains of a killed attempt may be what fills the target.
+        self.archive.discard_attempts(index.name);
         let source = StoredLedger {
             ledger: self.ledger.clone(),
             scratch: None,
@@ -316,7 +339,7 @@ impl Backup<'_> {
             .and_then(|()| parts.add_blocks(first));
         // Delete the parts of a failed backup, since other ledgers may need the space. After the index has been sent
         // they must stay, because it may have arrived despite an error.
-        written.inspect_err(|_| drop(self.archive.abandon(&index)))?;
+        written.inspect_err(|_| self.archive.discard_attempts(index.name))?;
         self.archive.finish(&index)?;
         let height = index.height;
         let bytes = index.bytes;
@@ -445,7 +468,6 @@ mod tests {
             hash: B256::repeat_byte(1),
             block_ms: 1_000,
             recoveries: vec![],
-            full_height: 10,
             full_ms: 0,
             first: None,
             snapshot: None,

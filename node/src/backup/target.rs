@@ -7,7 +7,7 @@ use althing_client::http::{Client, Limits};
 use althing_types::backup::{ACCESS_KEY_FILE, BackupConfig, CA_FILE, SECRET_KEY_FILE};
 use anyhow::{Context, ensure};
 use http_body_util::{BodyExt, Full};
-use object_store::aws::AmazonS3Builder;
+use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse, HttpResponseBody,
     HttpService,
@@ -61,6 +61,8 @@ pub(super) fn connect(config: &BackupConfig, base: &Path) -> anyhow::Result<Box<
         .with_region(&config.region)
         .with_access_key_id(secret(&secrets, ACCESS_KEY_FILE)?.as_str())
         .with_secret_access_key(secret(&secrets, SECRET_KEY_FILE)?.as_str())
+        // A bucket with Object Lock refuses an upload without a checksum.
+        .with_checksum_algorithm(Checksum::SHA256)
         .with_retry(retry)
         .with_http_connector(Http::new(&secrets)?);
     if !config.endpoint.is_empty() {

@@ -183,6 +183,8 @@ impl<'a> Case<'a> {
         let mut attempt = B256::ZERO;
         for object in &objects {
             let name = object.strip_prefix(folder).unwrap().to_str().unwrap();
+            let suffix = format!("-{:.16}", alloy_primitives::hex::encode(attempt));
+            let name = name.strip_suffix(suffix.as_str()).unwrap_or(name);
             let context = [&attempt[..], name.as_bytes()].concat();
             let packed = cipher.open(&context, &fs::read(object).unwrap()).unwrap();
             let mut plain = lz4_flex::block::decompress_size_prepended(&packed).unwrap();
