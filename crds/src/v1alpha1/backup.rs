@@ -16,7 +16,7 @@ pub struct NodeBackup {
     pub target: String,
     /// The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups. For S3
     /// the Secret also holds `access-key-id`, `secret-access-key` and, for a private CA, `ca.crt`. On Kubernetes it
-    /// needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
+    /// needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: String,
     /// The URL of the S3 server. Defaults to Amazon's.

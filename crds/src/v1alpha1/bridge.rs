@@ -121,7 +121,7 @@ pub struct ForeignChain {
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub chain_id: Option<i64>,
     /// The Secret whose key `urls` holds the addresses of JSON-RPC endpoints, one on each line. On Kubernetes it needs the label
-    /// `althing.dev/endpoints-of`, whose value is the name of the Bridge. `althing up` reads it from the manifests.
+    /// `althing.dev/secret-of` with the value `bridge.NAME`. `althing up` reads it from the manifests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = SECRET))]
     pub endpoints_secret_name: Option<String>,

@@ -97,7 +97,7 @@ pub enum StorageEngine {
 pub struct StoreConnection {
     /// The name of the Secret whose key `uri` holds the database's connection URI, including user and password. The
     /// optional key `client.pem` holds a client certificate and its private key. On Kubernetes the Secret needs the
-    /// label `althing.dev/store-of`, whose value is the name of the Node. `althing up` reads it from the manifests.
+    /// label `althing.dev/secret-of` with the value `node.NAME`. `althing up` reads it from the manifests.
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: String,
     /// The name of the Secret whose key `ca.crt` holds the CA certificates for verifying the database server. Defaults
@@ -113,7 +113,7 @@ pub struct StoreConnection {
 pub struct NodeEncryption {
     /// The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
     /// rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
-    /// Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
+    /// Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
     /// `althing up` reads it from the manifests.
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: String,

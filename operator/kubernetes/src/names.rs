@@ -48,13 +48,9 @@ pub mod label {
     /// The label that users set to `true` on application pods, to let them reach the RPC, channel and metrics ports of
     /// the nodes in their namespace.
     pub const CLIENT: &str = "althing.dev/client";
-    /// The label on a user's database connection Secret that names the Node which may use it.
-    pub const STORE_OF: &str = "althing.dev/store-of";
-    /// The label on a user's Secret, such as one for backups or encryption, that names the Node which may use it, or
-    /// the Agency whose nodes may all use it.
+    /// The label on a user's Secret that names who may use it: `node.NAME`, `bridge.NAME`, or `agency.NAME` for all
+    /// nodes of an Agency.
     pub const SECRET_OF: &str = "althing.dev/secret-of";
-    /// The label on a user's Secret with the endpoints of a foreign chain that names the Bridge which may use it.
-    pub const ENDPOINTS_OF: &str = "althing.dev/endpoints-of";
     /// The label that is `true` on irreplaceable objects, which an admission policy protects from deletion.
     pub const KEEP: &str = althing_crds::KEEP_LABEL;
     /// The value of the [`MANAGED_BY`] label on the operator's objects.

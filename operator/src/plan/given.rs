@@ -12,19 +12,16 @@ use super::agent::URLS_FILE;
 
 const CONNECTION_FOLDER: &str = "store";
 
-/// The label with which a Secret on Kubernetes names the object that may use it.
+/// The objects that the label `althing.dev/secret-of` of a Secret on Kubernetes may name, to allow its use.
 ///
 /// The author of a manifest chooses the Secret's name, but may have no right to read Secrets. Without the label, that author could
 /// have any Secret mounted (ADR 0041).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum SecretLabel {
-    /// The Secret's label names the one Node that may use it to connect to an external database. It cannot name an
-    /// Agency, because a database belongs to a single node (ADR 0077).
-    StoreOf,
-    /// The Secret's label names the one Node that may use it, or the Agency whose nodes all may.
-    SecretOf,
-    /// The Secret's label names the one Bridge that may read its foreign chain's RPC URLs from it.
-    EndpointsOf,
+    /// Only the Node or Bridge that uses the Secret. A database, for example, belongs to a single node (ADR 0077).
+    User,
+    /// The Node that uses the Secret, or its Agency, whose nodes may then all use it.
+    UserOrAgency,
 }
 
 /// A user's Secret that a Node or a Bridge names, with the rules for checking and delivering it.
@@ -67,7 +64,7 @@ impl GivenSecret {
         secrets.extend(spec.encryption.iter().map(|it| Self {
             field: "spec.encryption.secretName",
             name: it.secret_name.clone(),
-            label: Some(SecretLabel::SecretOf),
+            label: Some(SecretLabel::UserOrAgency),
             folder: encryption::KEY_FOLDER,
             files: encryption::FILES,
             required_key: None,
@@ -76,7 +73,7 @@ impl GivenSecret {
         secrets.extend(spec.backup.iter().map(|it| Self {
             field: "spec.backup.secretName",
             name: it.secret_name.clone(),
-            label: Some(SecretLabel::SecretOf),
+            label: Some(SecretLabel::UserOrAgency),
             folder: backup::SECRET_FOLDER,
             files: backup::SECRET_FILES,
             required_key: None,
@@ -91,7 +88,7 @@ impl GivenSecret {
         let mut secrets = vec![Self {
             field,
             name: connection.secret_name.clone(),
-            label: Some(SecretLabel::StoreOf),
+            label: Some(SecretLabel::User),
             folder,
             files: match connection.ca_secret_name {
                 Some(_) => &[URI_FILE, CLIENT_FILE],
@@ -118,7 +115,7 @@ impl GivenSecret {
         Self {
             field: "endpointsSecretName",
             name: name.to_owned(),
-            label: Some(SecretLabel::EndpointsOf),
+            label: Some(SecretLabel::User),
             folder: "",
             files: &[URLS_FILE],
             required_key: Some(URLS_FILE),

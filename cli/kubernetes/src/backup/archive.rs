@@ -9,8 +9,8 @@ use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
 use althing_operator::plan::file::is_checkpoint_record;
-use althing_types::CheckpointFile;
 use althing_types::genesis::parse_genesis;
+use althing_types::{CheckpointFile, backup, encryption};
 use anyhow::{anyhow, ensure};
 use serde::{Deserialize, Serialize};
 
@@ -154,10 +154,15 @@ impl Item {
         is_plain && (self.is_given() || is_own)
     }
 
-    /// Returns whether the object is a Secret that a user has provided for a node, such as the one needed to decrypt
-    /// its ledger backups.
+    /// Returns whether the object is a Secret that a user has provided for a node's ledger backups or disk encryption.
+    ///
+    /// The label alone does not tell. A database's operator puts it on all its Secrets, including its private keys, and
+    /// creates them anew in a restored namespace, where they would conflict with the backup.
     fn is_given(&self) -> bool {
-        self.kind == Kind::Secret && self.metadata.labels.contains_key(label::SECRET_OF)
+        let mut files = backup::SECRET_FILES.iter().chain(encryption::FILES);
+        self.kind == Kind::Secret
+            && self.metadata.labels.contains_key(label::SECRET_OF)
+            && files.any(|file| *file != backup::CA_FILE && self.data.contains_key(*file))
     }
 }
 
@@ -311,14 +316,18 @@ mod tests {
 
     #[test]
     fn backup_has_the_secrets_that_are_labelled_for_nodes() {
-        let item = |kind: &str, name: &str, label: &str| {
-            let metadata = json!({"name": name, "labels": {label: "node-0"}});
-            serde_json::from_value(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata})).unwrap()
+        let item = |kind: &str, name: &str, label: &str, file: &str| {
+            let metadata = json!({"name": name, "labels": {label: "node.node-0"}});
+            let data = json!({file: "", "ca.crt": ""});
+            serde_json::from_value(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata, "data": data}))
+                .unwrap()
         };
         let items = vec![
-            item("Secret", "given", label::SECRET_OF),
-            item("Secret", "other", "app"),
-            item("ConfigMap", "map", label::SECRET_OF),
+            item("Secret", "given", label::SECRET_OF, "key"),
+            item("Secret", "database", label::SECRET_OF, "uri"),
+            item("Secret", "database-server", label::SECRET_OF, "tls.key"),
+            item("Secret", "other", "app", "key"),
+            item("ConfigMap", "map", label::SECRET_OF, "key"),
         ];
         let manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         let written = serde_json::to_vec(&Archive::of(&manifests, items).unwrap().0).unwrap();

@@ -5,7 +5,7 @@ metadata:
   name: rlc-endpoints
   namespace: home-chain
   labels:
-    althing.dev/endpoints-of: rlc
+    althing.dev/secret-of: bridge.rlc
 stringData:
   # One URL on each line. For a public chain give three, of different providers: an agent believes their majority.
   urls: |

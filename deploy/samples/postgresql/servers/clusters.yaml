@@ -9,7 +9,7 @@ spec:
   inheritedMetadata:
     labels:
       # The Secret with the password gets this label, which lets the Node use it.
-      althing.dev/store-of: node-0
+      althing.dev/secret-of: node.node-0
   postgresql:
     # A lost commit may be a lost vote. So each waits for a standby, and only a standby that has all of them is promoted.
     synchronous:
@@ -33,7 +33,7 @@ spec:
   inheritedMetadata:
     labels:
       # The Secret with the password gets this label, which lets the Node use it.
-      althing.dev/store-of: node-1
+      althing.dev/secret-of: node.node-1
   postgresql:
     # A lost commit may be a lost vote. So each waits for a standby, and only a standby that has all of them is promoted.
     synchronous:

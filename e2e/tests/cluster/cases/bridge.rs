@@ -68,7 +68,7 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
     let refusal = bridge
         .wait_for_condition("Reconciling", "WrongEndpoints", CONVERGENCE)
         .await?;
-    ensure!(refusal.contains("althing.dev/endpoints-of=rlc"), "{refusal}");
+    ensure!(refusal.contains("althing.dev/secret-of=bridge.rlc"), "{refusal}");
     let agents = async || {
         let sets = case.list("statefulsets").await?;
         anyhow::Ok(
@@ -78,7 +78,7 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
         )
     };
     ensure!(agents().await? == 0, "an agent has a Secret without the label");
-    case.kubectl(&["label", "secret", "foreign", "althing.dev/endpoints-of=rlc"])
+    case.kubectl(&["label", "secret", "foreign", "althing.dev/secret-of=bridge.rlc"])
         .await?;
     whole(&case, CONVERGENCE).await?;
 

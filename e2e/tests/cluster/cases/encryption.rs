@@ -31,7 +31,7 @@ pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Cas
     let (create, label) = commands.trim_end().rsplit_once('\n').context("one command")?;
     node_says("Secret node-0-disk is not in this namespace").await?;
     reader.types(create).await?;
-    node_says("althing.dev/secret-of=node-0").await?;
+    node_says("althing.dev/secret-of=node.node-0").await?;
     ensure!(case.get("statefulset/node-0").await?.is_none(), "it got the Secret");
     reader.types(label).await?;
     whole(&case, CONVERGENCE).await?;

@@ -58,7 +58,7 @@ async fn break_cluster(case: &Case, endpoint: &str) -> anyhow::Result<()> {
     let running = Running::start(case, 4).await?;
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret",
-        "metadata": {"name": "ledger-backups", "labels": {"althing.dev/secret-of": "agency-a"}},
+        "metadata": {"name": "ledger-backups", "labels": {"althing.dev/secret-of": "agency.agency-a"}},
         "stringData": {"encryption-key": "k".repeat(32), "access-key-id": S3::ACCESS_KEY, "secret-access-key": "wrong"},
     });
     case.apply(&secret.to_string()).await?;

@@ -36,7 +36,8 @@ impl Store {
     /// Makes the node's database and its Secret, labelled for `user`.
     async fn offer(&self, case: &Case, node: &str, user: &str) -> anyhow::Result<()> {
         let uri = self.0.uri(&node.replace('-', "_"))?.replace("127.0.0.1", &self.1);
-        let metadata = json!({"name": format!("{node}-store"), "labels": {"althing.dev/store-of": user}});
+        let metadata =
+            json!({"name": format!("{node}-store"), "labels": {"althing.dev/secret-of": format!("node.{user}")}});
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"uri": uri}});
         case.apply(&secret.to_string()).await.map(drop)
     }
@@ -133,7 +134,7 @@ pub(crate) async fn node_moves_into_a_store_and_back_while_blocks_go_on(case: Ca
     let refusal = node
         .wait_for_condition("Stalled", "ReferenceMissing", CONVERGED)
         .await?;
-    ensure!(refusal.contains("althing.dev/store-of=node-0"), "{refusal}");
+    ensure!(refusal.contains("althing.dev/secret-of=node.node-0"), "{refusal}");
     store.offer(&case, "node-0", "node-0").await?;
     reaches(&case, "node-0", "Stored").await?;
     scene.is_up().await?;

@@ -93,25 +93,27 @@ fn label_fault(
     labels: Option<&BTreeMap<String, String>>,
 ) -> Option<String> {
     let name = &secret.name;
-    let user = user.name();
     let missing = format!("Secret {name} is not in this namespace");
-    let (label, users, agency) = match secret.label {
-        None => return labels.is_none().then_some(missing),
-        Some(SecretLabel::StoreOf) => (label::STORE_OF, "this node", None),
-        Some(SecretLabel::EndpointsOf) => (label::ENDPOINTS_OF, "this bridge", None),
-        Some(SecretLabel::SecretOf) => {
-            let agency = manifests.nodes.get(user).map(|it| &it.spec.agency);
-            (label::SECRET_OF, "this node or its agency", agency)
-        }
+    let node = match (secret.label, user) {
+        (None, _) => return labels.is_none().then_some(missing),
+        (Some(SecretLabel::UserOrAgency), ObjectRef::Node(node)) => manifests.nodes.get(node),
+        (Some(_), _) => None,
     };
+    // The value includes the kind, because whoever writes a Node can give it the name of a Bridge or an Agency.
+    let kind = user.kind().to_ascii_lowercase();
+    let value = format!("{kind}.{}", user.name());
+    let agency = node.map(|it| format!("agency.{}", it.spec.agency));
+    let is_allowed = |found: &String| *found == value || Some(found) == agency.as_ref();
+    let or_agency = if agency.is_some() { " or its agency" } else { "" };
+    let label = label::SECRET_OF;
     match (labels, secret.required_key) {
         (None, None) => Some(missing),
         (None, Some(key)) => Some(format!(
-            "{missing}; make it, with the key {key} and the label {label}={user}"
+            "{missing}; make it, with the key {key} and the label {label}={value}"
         )),
-        (Some(labels), _) if labels.get(label).is_some_and(|it| it == user || Some(it) == agency) => None,
+        (Some(labels), _) if labels.get(label).is_some_and(is_allowed) => None,
         (Some(_), _) => Some(format!(
-            "Secret {name} is not labelled for {users}; if it is meant for it, run kubectl -n {} label --overwrite secret {name} {label}={user}",
+            "Secret {name} is not labelled for this {kind}{or_agency}; if it is meant for it, run kubectl -n {} label --overwrite secret {name} {label}={value}",
             manifests.namespace
         )),
     }
@@ -143,18 +145,33 @@ mod tests {
         };
         assert_eq!(usable(None), "");
         assert_eq!(usable(Some([].into())), "authority");
-        for (label, value, expected) in [
-            (label::SECRET_OF, "node-0", "authority keys"),
-            (label::SECRET_OF, "agency-a", "authority keys"),
-            (label::SECRET_OF, "node-1", "authority"),
-            (label::SECRET_OF, "agency-b", "authority"),
-            (label::SECRET_OF, "", "authority"),
-            (label::STORE_OF, "node-0", "database authority"),
-            (label::STORE_OF, "agency-a", "authority"),
-            (label::ENDPOINTS_OF, "node-0", "authority"),
+        for (value, expected) in [
+            ("node.node-0", "database authority keys"),
+            ("agency.agency-a", "authority keys"),
+            ("node.node-1", "authority"),
+            ("agency.agency-b", "authority"),
+            ("agency.node-0", "authority"),
+            ("bridge.node-0", "authority"),
+            ("node.agency-a", "authority"),
+            ("node-0", "authority"),
+            ("", "authority"),
         ] {
-            let labels = [(label.to_owned(), value.to_owned())];
-            assert_eq!(usable(Some(labels.into())), expected, "{label}={value}");
+            let labels = [(label::SECRET_OF.to_owned(), value.to_owned())];
+            assert_eq!(usable(Some(labels.into())), expected, "{value}");
+        }
+    }
+
+    #[test]
+    fn bridge_gets_no_secret_of_a_node_with_its_name() {
+        let manifests = Fixture::four_agencies().manifests;
+        let user = ObjectRef::Bridge(BridgeName::new("node-0").unwrap());
+        let fault = |value: &str| {
+            let labels = BTreeMap::from([(label::SECRET_OF.to_owned(), value.to_owned())]);
+            label_fault(&manifests, &user, &GivenSecret::endpoints("foreign"), Some(&labels))
+        };
+        assert_eq!(fault("bridge.node-0"), None);
+        for other in ["node.node-0", "agency.agency-a", "bridge.rlc"] {
+            assert!(fault(other).unwrap().ends_with("althing.dev/secret-of=bridge.node-0"));
         }
     }
 
