@@ -57,10 +57,51 @@ impl std::fmt::Display for DiskForecast {
     }
 }
 
+/// The state of the file system that holds a node's data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Disk {
+    pub size_bytes: u64,
+    /// Whether it needs more space: less than a fifth is free, or less than half and that runs out within two weeks.
+    pub is_short: bool,
+}
+
+impl Disk {
+    /// Reads the state from a node's metrics. Returns `None` if the node has not measured its file system.
+    pub fn of(metrics: &[Sample]) -> Option<Self> {
+        let value = |name| named(metrics, name).next().map(|sample| sample.value as u64);
+        let size_bytes = value("althing_data_size_bytes").filter(|size| *size > 0)?;
+        let free_bytes = value("althing_data_free_bytes")?;
+        // The forecast alone is not enough, because a node that catches up grows far faster than it will afterwards.
+        let runs_out = free_bytes < size_bytes / 2 && DiskForecast::of(metrics).is_some_and(|it| it.runs_out());
+        Some(Self {
+            size_bytes,
+            is_short: runs_out || free_bytes < size_bytes / 5,
+        })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::metrics::sample;
+
+    #[test]
+    fn disk_is_short_when_nearly_full_or_half_full_and_running_out() {
+        for (size, free, rate, expected) in [
+            (100, 20, 0, Some(false)),
+            (100, 19, 0, Some(true)),
+            (100, 50, 1, Some(false)),
+            (100, 49, 1, Some(true)),
+            (10_000_000, 4_000_000, 1, Some(false)),
+            (0, 0, 0, None),
+        ] {
+            let text = format!(
+                "althing_data_size_bytes {size}\nalthing_data_free_bytes {free}\nalthing_data_growth_bytes_per_second {rate}"
+            );
+            let disk = Disk::of(&text.lines().filter_map(sample).collect::<Vec<_>>());
+            assert_eq!(disk.map(|it| it.is_short), expected, "{text}");
+        }
+    }
 
     #[test]
     fn days_are_told_only_when_the_data_grow() {

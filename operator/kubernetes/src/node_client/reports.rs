@@ -2,6 +2,7 @@
 //! requires a reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use althing_governance::logs::Removals;
@@ -12,6 +13,7 @@ use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, Checkpoint};
 
 use super::agents::AgentAnswers;
+use super::disks::Disks;
 
 /// The result of polling all nodes of a namespace once.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -27,6 +29,8 @@ pub struct PollResult {
     pub received: althing_operator::bundle_gossip::Received,
     /// The UID of the pod that last responded for each node, in this poll or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
+    /// The metrics address of each node that responded and whose volume may grow.
+    pub growing: BTreeMap<NodeName, SocketAddr>,
     /// The running nodes that did not respond to this poll.
     pub unanswered: BTreeSet<NodeName>,
     /// The nodes that count as down, because they responded neither to this poll nor to the previous one.
@@ -52,6 +56,7 @@ pub struct ReportCache {
     newest: Mutex<HashMap<String, Arc<PollResult>>>,
     poll_rates: Mutex<HashMap<String, PollRate>>,
     agents: Mutex<HashMap<String, Arc<AgentAnswers>>>,
+    disks: Mutex<HashMap<String, Disks>>,
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -109,11 +114,29 @@ impl ReportCache {
         locked(&self.agents).insert(namespace.to_owned(), Arc::clone(&answers)) != Some(answers)
     }
 
+    /// Returns the latest state of the disks that may grow in a namespace.
+    pub fn disks(&self, namespace: &str) -> Disks {
+        locked(&self.disks).get(namespace).cloned().unwrap_or_default()
+    }
+
+    /// Stores the state of a namespace's disks. Returns whether it has changed in more than the sizes, which some file
+    /// systems change with every write.
+    pub fn set_disks(&self, namespace: &str, disks: Disks) -> bool {
+        let mut all = locked(&self.disks);
+        let before = all.remove(namespace).unwrap_or_default();
+        let is_same = is_equal_by(&before, &disks, |old, new| old.is_short == new.is_short);
+        if !disks.is_empty() {
+            all.insert(namespace.to_owned(), disks);
+        }
+        !is_same
+    }
+
     /// Removes the poll results and the poll rate of a namespace.
     pub fn forget(&self, namespace: &str) {
         locked(&self.newest).remove(namespace);
         locked(&self.poll_rates).remove(namespace);
         locked(&self.agents).remove(namespace);
+        locked(&self.disks).remove(namespace);
     }
 
     /// Sets how often a namespace's nodes are polled.
@@ -136,6 +159,7 @@ fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
         removals,
         received,
         pods,
+        growing: _,
         unanswered: _,
         unresponsive,
     } = new;
