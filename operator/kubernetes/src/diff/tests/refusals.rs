@@ -201,6 +201,15 @@ fn held_node_keeps_its_children_when_its_budget_closes() {
 }
 
 #[test]
+fn volume_may_be_larger_than_its_claim_requests() {
+    let mut case = Case::new();
+    case.edit(PersistentVolumeClaim, "node-0-data", |body| {
+        body["status"] = json!({"phase": "Bound", "capacity": {"storage": "16Gi"}});
+    });
+    assert_eq!(case.writes(), Writes::default());
+}
+
+#[test]
 fn restored_claim_is_adopted_when_labelled_as_advised() {
     let mut case = Case::new();
     case.edit(PersistentVolumeClaim, "node-0-data", |body| {
