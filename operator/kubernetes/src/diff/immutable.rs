@@ -64,10 +64,11 @@ fn volume_claim(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     let field = "/spec/resources/requests/storage";
     let size = |claim: &Value, field: &str| claim.pointer(field).and_then(Value::as_str).map(str::to_owned);
     // Compare with the volume's actual capacity if it is known, because a request that was never fulfilled may be
-    // lowered.
+    // lowered. An unchanged request may be below the capacity, because providers round sizes up.
     let has = size(live, "/status/capacity/storage").or_else(|| size(live, field));
     if let (Some(wanted), Some(has)) = (size(desired, field), has)
         && quantity::compare(&wanted, &has) == Some(Ordering::Less)
+        && size(live, field).is_none_or(|request| !quantity::is_same(&wanted, &request))
     {
         found.push((dotted(field), SIZE));
     }
