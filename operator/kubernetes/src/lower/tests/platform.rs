@@ -104,3 +104,58 @@ fn narrowed_egress_follows_peers_and_changes_no_pod() {
     assert_eq!(peers["ports"], json!([{"port": 31000, "protocol": "TCP"}]));
     assert_eq!(peers["to"][0]["ipBlock"]["cidr"], "2001:db8::/32");
 }
+
+/// Returns the destinations that node-0 may reach on every port.
+fn reached_on_every_port(fixture: &Fixture) -> Vec<Value> {
+    let policy = fixture.child(ChildKind::NetworkPolicy, "node-0").body;
+    let rules = policy["spec"]["egress"].as_array().unwrap().iter();
+    let open = rules.filter(|rule| rule["ports"].is_null());
+    open.flat_map(|rule| rule["to"].as_array().unwrap().clone()).collect()
+}
+
+#[test]
+fn narrowed_egress_reaches_the_name_servers_on_whatever_port_they_listen() {
+    let reached = reached_on_every_port(&with_template(json!({"egress": {}})));
+    let is_name_server = |peer: &Value| {
+        peer["namespaceSelector"]["matchExpressions"][0]["values"] == json!(["kube-system"])
+            && peer["podSelector"]["matchLabels"]["k8s-app"] == "kube-dns"
+    };
+    assert!(reached.iter().any(is_name_server), "{reached:?}");
+}
+
+#[test]
+fn narrowed_egress_reaches_the_pods_behind_the_service_of_its_backups() {
+    let mut fixture = with_template(json!({"egress": {}}));
+    fixture.settings.cluster_domain = "cluster.local".to_owned();
+    for (endpoint, expected) in [
+        ("http://s3", vec!["trade"]),
+        ("http://s3.storage/", vec!["storage"]),
+        ("https://S3.Storage.svc:443", vec!["storage"]),
+        ("http://s3.storage.svc.cluster.local.", vec!["storage"]),
+        ("https://s3.storage.example", vec![]),
+        ("https://s3.storage.svc.example", vec![]),
+        ("http://s3.-", vec![]),
+        ("http://192.0.2.7", vec![]),
+        ("http://[2001:db8::7]:9000", vec![]),
+    ] {
+        let backup = json!({"target": "s3://ledgers", "secretName": "backups", "endpoint": endpoint});
+        fixture.manifests.nodes.get_mut("node-0").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
+        let reached = reached_on_every_port(&fixture);
+        let whole = reached.iter().filter(|peer| peer["podSelector"].is_null());
+        let names = whole.map(|peer| {
+            peer["namespaceSelector"]["matchExpressions"][0]["values"][0]
+                .as_str()
+                .unwrap()
+        });
+        assert_eq!(names.collect::<Vec<_>>(), expected, "{endpoint}");
+    }
+}
+
+#[test]
+fn narrowed_egress_lets_an_encrypted_node_reach_vault() {
+    let mut fixture = with_template(json!({"egress": {}}));
+    let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
+    spec.encryption = serde_json::from_value(json!({"secretName": "disk"})).unwrap();
+    let policy = fixture.child(ChildKind::NetworkPolicy, "node-0").body;
+    assert_eq!(policy["spec"]["egress"][3]["ports"][0]["port"], 8200);
+}
