@@ -41,7 +41,7 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealers_apart: Option<Apart>,
     /// Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
-    /// their external databases and the destinations in `allow`. A change restarts no node.
+    /// their external databases, S3, Vault and the destinations in `allow`. A change restarts no node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub egress: Option<Egress>,
 }
@@ -87,7 +87,8 @@ pub struct EgressRule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
     pub namespace: Option<String>,
-    /// The destination's TCP port. If unset, all ports and protocols are allowed.
+    /// The destination's TCP port. Behind a Service, this is the port of the pods (`targetPort`).
+    /// If unset, all ports and protocols are allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,

@@ -96,7 +96,7 @@ impl AgentContext<'_> {
             "podSelector": matching(self.selector()),
             "policyTypes": ["Ingress", "Egress"],
             "ingress": [{"ports": [tcp(PORT)], "from": [clients(), operators(self.lowering.settings)]}],
-            "egress": egress::rules(self.builder.template.egress.as_ref(), &ports),
+            "egress": egress::rules(self.builder.template.egress.as_ref(), &ports, None),
         })
     }
 

@@ -3,10 +3,14 @@
 //!
 //! A NetworkPolicy cannot match host names, and the operator does not read the address of an external database. Such
 //! destinations are therefore allowed by port.
+//!
+//! A policy sees a connection after a Service has translated it, so it sees the pod's port. The operator may not read
+//! the Services of other namespaces. Where it knows which pods are behind one, it allows all their ports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{Egress, EgressRule, StorageEngine};
+use althing_operator::name::Namespace;
 use althing_types::backup::endpoint_port;
 use k8s_openapi::api::networking::v1::{IPBlock, NetworkPolicyEgressRule, NetworkPolicyPeer, NetworkPolicyPort};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
@@ -17,13 +21,14 @@ use super::node::NodeContext;
 use super::pod::port;
 use crate::names::label;
 
-/// The ports on which pods may reach DNS servers. OpenShift's servers listen on 5353.
+/// The ports on which pods may reach DNS servers at any address. OpenShift's servers listen on 5353.
 const DNS_PORTS: [i32; 2] = [53, 5353];
 const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
+const VAULT_PORT: u16 = 8200;
 
 /// Returns the ports that a node connects to outside its namespace: those of its external database, its S3 backup
-/// target and its external peers.
+/// target, Vault and its external peers.
 pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     let lowering = node.lowering;
     let name = &node.process.node;
@@ -48,12 +53,34 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     };
     let backups = node.spec.backup.as_ref().filter(|it| it.target.starts_with("s3://"));
     let backups = backups.map(|it| endpoint_port(it.endpoint.as_deref().unwrap_or_default()));
-    peers.chain(store.iter().copied()).chain(backups).collect()
+    // Only the Secret says whether the key is in Vault.
+    let vault = node.spec.encryption.as_ref().map(|_| VAULT_PORT);
+    peers.chain(store.iter().copied()).chain(backups).chain(vault).collect()
 }
 
-/// Builds the egress rules for a pod that connects to `ports` outside its namespace. If `egress` is `None`, all traffic
-/// is allowed. Within a rule, an empty list of destinations or ports matches all.
-pub(super) fn rules(egress: Option<&Egress>, ports: &BTreeSet<u16>) -> Vec<NetworkPolicyEgressRule> {
+/// Returns the namespace of a node's S3 server, if the host of its endpoint has the form of a Service's name.
+pub(super) fn backup_namespace(node: &NodeContext<'_>) -> Option<Namespace> {
+    let endpoint = node.spec.backup.as_ref()?.endpoint.as_ref()?.to_ascii_lowercase();
+    let (_, authority) = endpoint.split_once("://")?;
+    let host = authority.split([':', '/']).next()?.trim_end_matches('.');
+    let mut labels = host.split('.');
+    let service = labels.next().filter(|it| !it.starts_with('['))?;
+    let namespace = match labels.next() {
+        Some(name) => Namespace::new(name).ok()?,
+        None => node.lowering.manifests.namespace.clone(),
+    };
+    let names = node.lowering.settings.service_names(service, &namespace);
+    names.iter().any(|name| name == host).then_some(namespace)
+}
+
+/// Builds the egress rules for a pod that connects to `ports` outside its namespace, and to a Service in
+/// `service_namespace`. If `egress` is `None`, all traffic is allowed. Within a rule, an empty list of destinations or
+/// ports matches all.
+pub(super) fn rules(
+    egress: Option<&Egress>,
+    ports: &BTreeSet<u16>,
+    service_namespace: Option<Namespace>,
+) -> Vec<NetworkPolicyEgressRule> {
     // Allow everything explicitly, for namespaces that deny egress by default.
     let Some(egress) = egress else {
         return vec![rule(vec![], vec![])];
@@ -68,14 +95,17 @@ pub(super) fn rules(egress: Option<&Egress>, ports: &BTreeSet<u16>) -> Vec<Netwo
         )]))),
         ..NetworkPolicyPeer::default()
     };
-    // A policy sees a connection after a Service has translated it, so a partner in this cluster has its pod's port.
+    // A partner in this cluster is reached on its pod's port, whichever port it advertises.
     let partners = NetworkPolicyPeer {
         namespace_selector: Some(every_namespace()),
         ..nodes.clone()
     };
+    let mut on_every_port = vec![nodes];
+    on_every_port.extend(["kube-dns", "coredns"].map(name_servers));
+    on_every_port.extend(service_namespace.map(|it| pods_in(named(vec![it.to_string()]))));
     let mut rules = vec![
         rule(vec![], dns.collect()),
-        rule(vec![nodes], vec![]),
+        rule(on_every_port, vec![]),
         rule(
             vec![partners],
             vec![on("TCP", IntOrString::String(port::P2P.to_owned()))],
@@ -91,6 +121,14 @@ pub(super) fn rules(egress: Option<&Egress>, ports: &BTreeSet<u16>) -> Vec<Netwo
     }
     rules.extend(egress.allow.iter().map(allowed));
     rules
+}
+
+/// Returns a peer that matches the cluster's DNS pods, if their label `k8s-app` has the value `app`.
+fn name_servers(app: &str) -> NetworkPolicyPeer {
+    NetworkPolicyPeer {
+        pod_selector: Some(matching(BTreeMap::from([("k8s-app".to_owned(), app.to_owned())]))),
+        ..pods_in(named(vec!["kube-system".to_owned()]))
+    }
 }
 
 fn allowed(wanted: &EgressRule) -> NetworkPolicyEgressRule {

@@ -53,6 +53,7 @@ pub(super) fn policy(node: &NodeContext<'_>) -> Child {
         egress: Some(egress::rules(
             node.builder.template.egress.as_ref(),
             &egress::ports_of(node),
+            egress::backup_namespace(node),
         )),
     };
     policy.ingress.get_or_insert_default().extend(elsewhere);
