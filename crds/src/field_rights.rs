@@ -40,11 +40,12 @@ const GUARDS: [FieldGuard; 4] = [
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },
-    // Groups name their members by Node, and clients trust a name in a certificate.
+    // Groups name their members by Node, and clients trust a name in a certificate. A Service's annotations can claim
+    // a DNS name, or make an internal load balancer public.
     FieldGuard {
         name: "governed-ledgernodes",
         plurals: &["ledgernodes"],
-        fields: &["external", "rpc.dnsNames"],
+        fields: &["external", "rpc.dnsNames", "p2p.service.annotations"],
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },

@@ -413,7 +413,7 @@ mod tests {
     fn a_load_balancer_whose_address_no_manifest_names_is_noted() {
         let mut exporter = certified();
         let node = exporter.manifests.nodes.get_mut("node-1").unwrap();
-        node.spec.p2p = Some(serde_json::from_value(json!({"service": "LoadBalancer"})).unwrap());
+        node.spec.p2p = Some(serde_json::from_value(json!({"service": {"type": "LoadBalancer"}})).unwrap());
         node.status.as_mut().unwrap().address = None;
         exporter.sign(2);
         let mut notes = vec![];

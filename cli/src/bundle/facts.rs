@@ -95,7 +95,7 @@ pub(super) fn describe_checkpoint(text: &str) -> Option<String> {
 
 /// Returns a message that explains why a node has no peer-to-peer address to export.
 pub(super) fn unknown_address(node: &Node) -> &'static str {
-    match node.spec.p2p.as_ref().and_then(|p2p| p2p.service) {
+    match node.spec.p2p.as_ref().and_then(|p2p| p2p.service_type()) {
         Some(ServiceType::NodePort) => "a NodePort has an address on every machine; say which in spec.p2p.advertise",
         Some(ServiceType::LoadBalancer) => {
             "its agency signs the address; put that of the load balancer into spec.p2p.advertise"

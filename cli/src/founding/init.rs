@@ -210,7 +210,7 @@ fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): G
                 index == 0 || host.contains("{node}"),
                 "--advertise {advertise}: each node has its own load balancer, so the host needs {{node}} in it"
             );
-            json!({"service": "LoadBalancer", "port": port, "advertise": address(port)})
+            json!({"service": {"type": "LoadBalancer"}, "port": port, "advertise": address(port)})
         }
     })
 }

@@ -195,7 +195,7 @@ impl View {
             let p2p = json!(node.spec.p2p);
             if is_local(
                 address,
-                p2p["advertise"].is_string() || p2p["service"] == "LoadBalancer",
+                p2p["advertise"].is_string() || p2p["service"]["type"] == "LoadBalancer",
             ) {
                 local.push(name.as_str());
             }

@@ -478,6 +478,11 @@ pub struct GroupService {
     /// The type of the Service. Defaults to `ClusterIP`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub type_: Option<ServiceType>,
+    /// Annotations of this Service only, such as the settings of a load balancer. They override those of
+    /// `spec.template`. A change restarts no node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 32))]
+    pub annotations: BTreeMap<String, String>,
     /// Additional DNS names or IPv4 addresses of the Service, which are added to the nodes' certificates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
@@ -495,7 +500,8 @@ pub struct GroupService {
         inner(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
     )]
     pub client_namespaces: Vec<String>,
-    /// Networks outside the cluster from which clients may connect, such as `192.0.2.0/24`.
+    /// Networks outside the cluster from which clients may connect, such as `192.0.2.0/24`. They are also the source
+    /// ranges of a load balancer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),

@@ -42,7 +42,8 @@ pub use group::{
     GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
 pub use node::{
-    ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, ServiceType,
+    ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService,
+    ServiceType,
 };
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
 pub use storage::{

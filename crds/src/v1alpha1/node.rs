@@ -181,9 +181,9 @@ pub struct NodeP2p {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 45))]
     pub listen: Option<String>,
-    /// The type of the Service through which other agencies reach the node.
+    /// The Service through which other agencies reach the node. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub service: Option<ServiceType>,
+    pub service: Option<PeerService>,
     /// The `host:port` other agencies dial. Defaults to the Service's own address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
@@ -202,6 +202,32 @@ pub struct NodeP2p {
     #[schemars(length(max = 256), inner(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$")))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub allow: Vec<String>,
+}
+
+impl NodeP2p {
+    /// Returns the type of the Service for other agencies, if the manifest names one.
+    pub fn service_type(&self) -> Option<ServiceType> {
+        self.service.as_ref()?.type_
+    }
+}
+
+/// The settings of the Service through which other agencies reach a node.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct PeerService {
+    /// The type of the Service. Defaults to `ClusterIP`.
+    #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    pub type_: Option<ServiceType>,
+    /// Annotations of this Service only, such as the settings of a load balancer. They override those of
+    /// `spec.template`. A change restarts no node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 32))]
+    pub annotations: BTreeMap<String, String>,
+    /// The networks from which the load balancer accepts peers, such as `192.0.2.0/24`. If empty, it accepts all.
+    /// Requires the type `LoadBalancer`. A change restarts no node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(min = 4, max = 43)))]
+    pub source_ranges: Vec<String>,
 }
 
 /// The type of the Service. Defaults to `ClusterIP`, which only the cluster itself can reach.

@@ -224,6 +224,7 @@ values:
     "local.acceptedPowers[].powers": {usual: [Stop, Fork]}
     local.checkpoint: {wrong: block 5120}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
+    local.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     local.service.clientNamespaces: {usual: [shop]}
     local.service.clientNetworks: {usual: [192.0.2.0/24]}
     local.service.dnsNames: {usual: [ledger.bank.example]}
@@ -251,7 +252,9 @@ values:
     p2p.deny: {wrong: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd], others: ["$ledgernode/node-1/status/nodeId"]}
     p2p.listen: {usual: 0.0.0.0, wrong: everywhere}
     p2p.port: {usual: 30301, small: 1, large: 65535, others: 9545}
-    p2p.service: {usual: NodePort, wrong: LoadBalancer}
+    p2p.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    p2p.service.sourceRanges: {wrong: [bank.example]}
+    p2p.service.type: {usual: NodePort, wrong: LoadBalancer}
     "resources.claims[].name": {wrong: device}
     "resources.claims[].request": {wrong: request}
     resources.limits: {usual: {memory: 900Mi}, small: {memory: 1Mi}, large: {memory: 900Ti}, wrong: {moons: "1"}}

@@ -52,29 +52,35 @@ fn merge(base: Template, layer: Template) -> Template {
 /// generated object, whereas failing here keeps the last accepted template in force.
 pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
     let Some(template) = template else { return Ok(()) };
-    let maps = [
-        ("spec.template.labels", &template.labels, true),
-        ("spec.template.nodeSelector", &template.node_selector, true),
-        ("spec.template.annotations", &template.annotations, false),
-    ];
-    for (field, map, has_labels) in maps {
-        // Repeat the schema's limit, because the API server does not validate the stored copy of an accepted spec.
-        if map.len() > 32 {
-            return Err(Hold::field(field, format!("{} entries", map.len()), "at most 32"));
-        }
-        for (key, value) in map {
-            check_key(field, key)?;
-            let field = format!("{field}[{key}]");
-            if value.len() > ANNOTATION_BYTES_MAX {
-                return Err(Hold::field(&field, format!("{} bytes", value.len()), "at most 1024"));
-            }
-            if has_labels && !value.is_empty() && !is_name(value) {
-                return Err(Hold::field(&field, format!("{value:?}"), NAME));
-            }
-        }
-    }
+    check_labels("spec.template.labels", &template.labels)?;
+    check_labels("spec.template.nodeSelector", &template.node_selector)?;
+    check_annotations("spec.template.annotations", &template.annotations)?;
     template.egress.iter().try_for_each(check_egress)?;
     template.tolerations.iter().flatten().try_for_each(check_toleration)
+}
+
+/// Fails if there are too many annotations, or one has an invalid or reserved key or too long a value.
+pub(super) fn check_annotations(field: &str, map: &BTreeMap<String, String>) -> Outcome<()> {
+    // Repeat the schema's limit, because the API server does not validate the stored copy of an accepted spec.
+    if map.len() > 32 {
+        return Err(Hold::field(field, format!("{} entries", map.len()), "at most 32"));
+    }
+    for (key, value) in map {
+        check_key(field, key)?;
+        if value.len() > ANNOTATION_BYTES_MAX {
+            let field = format!("{field}[{key}]");
+            return Err(Hold::field(&field, format!("{} bytes", value.len()), "at most 1024"));
+        }
+    }
+    Ok(())
+}
+
+fn check_labels(field: &str, map: &BTreeMap<String, String>) -> Outcome<()> {
+    check_annotations(field, map)?;
+    match map.iter().find(|(_, value)| !value.is_empty() && !is_name(value)) {
+        Some((key, value)) => Err(Hold::field(&format!("{field}[{key}]"), format!("{value:?}"), NAME)),
+        None => Ok(()),
+    }
 }
 
 fn check_egress(egress: &Egress) -> Outcome<()> {
@@ -82,16 +88,15 @@ fn check_egress(egress: &Egress) -> Outcome<()> {
     if egress.allow.contains(&EgressRule::default()) {
         return Err(Hold::field(field, "an empty entry", "a network, a namespace or a port"));
     }
-    let listed = egress.networks.iter().map(|it| ("spec.template.egress.networks", it));
-    let mut all = listed.chain(
-        egress
-            .allow
-            .iter()
-            .filter_map(|rule| Some((field, rule.network.as_ref()?))),
-    );
+    check_networks("spec.template.egress.networks", &egress.networks)?;
+    check_networks(field, egress.allow.iter().filter_map(|rule| rule.network.as_ref()))
+}
+
+/// Fails unless each of `networks` is in the CIDR notation that the API server accepts.
+pub(super) fn check_networks<'a>(field: &str, networks: impl IntoIterator<Item = &'a String>) -> Outcome<()> {
     let accepted = "the first address of a network and its length, such as 192.0.2.0/24 or 2001:db8::/32";
-    match all.find(|(_, text)| !is_network(text)) {
-        Some((field, text)) => Err(Hold::field(field, format!("{text:?}"), accepted)),
+    match networks.into_iter().find(|text| !is_network(text)) {
+        Some(text) => Err(Hold::field(field, format!("{text:?}"), accepted)),
         None => Ok(()),
     }
 }

@@ -19,7 +19,7 @@ pub(super) async fn unadvertised_addresses<'a>(
     for (name, node) in nodes {
         let p2p = node.spec.p2p.as_ref();
         let is_balanced =
-            p2p.is_some_and(|p2p| p2p.service == Some(ServiceType::LoadBalancer) && p2p.advertise.is_none());
+            p2p.is_some_and(|p2p| p2p.service_type() == Some(ServiceType::LoadBalancer) && p2p.advertise.is_none());
         if !is_balanced {
             continue;
         }

@@ -46,7 +46,7 @@ fn refused() -> Vec<(&'static str, String, &'static str)> {
         ("a level that is none", node("n", "log: {level: Loud}"), supported),
         (
             "a service type that is none",
-            node("n", "p2p: {service: NodePorts}"),
+            node("n", "p2p: {service: {type: NodePorts}}"),
             supported,
         ),
         (

@@ -100,14 +100,14 @@ impl Home {
         if self.reach == Reach::Names {
             return self.put("nodes.yaml", &plain("").join("---\n")).await;
         }
-        self.put("nodes.yaml", &plain("service: NodePort").join("---\n"))
+        self.put("nodes.yaml", &plain("service: {type: NodePort}").join("---\n"))
             .await?;
         let cluster = self.case.target().cluster().context("a cluster of this machine")?;
         let machine = cluster.network().node();
         let mut nodes = vec![];
         for name in self.nodes {
             let port = self.machine_port(name).await?;
-            let p2p = format!("service: NodePort, advertise: \"{machine}:{port}\"");
+            let p2p = format!("service: {{type: NodePort}}, advertise: \"{machine}:{port}\"");
             nodes.push(node(name, self.agency, &p2p));
         }
         self.put("nodes.yaml", &nodes.join("---\n")).await

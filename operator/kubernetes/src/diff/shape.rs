@@ -58,7 +58,6 @@ const SERVICE: &[&str] = &[
     "ipFamilyPolicy",
     "loadBalancerClass",
     "loadBalancerIP",
-    "loadBalancerSourceRanges",
     "trafficDistribution",
 ];
 const CONTAINER: &[&str] = &["terminationMessagePath"];

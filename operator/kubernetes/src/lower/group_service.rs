@@ -36,10 +36,12 @@ pub(super) fn children(lowering: &LoweringContext<'_>, group: &GroupName) -> Opt
         (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
         (names::serves(group), "true".to_owned()),
     ]);
-    let child = |kind, content| builder.child(kind, names::group_service(group), Retention::Owned, content);
+    let name = names::group_service(group);
+    let service_spec = service(wanted, selector.clone());
+    let policy_spec = policy(wanted, selector);
     Some([
-        child(ChildKind::Service, spec(&service(wanted, selector.clone()))),
-        child(ChildKind::NetworkPolicy, spec(&policy(wanted, selector))),
+        service::child(&builder, name.clone(), Some(&wanted.annotations), &service_spec),
+        builder.child(ChildKind::NetworkPolicy, name, Retention::Owned, spec(&policy_spec)),
     ])
 }
 
@@ -53,6 +55,7 @@ fn service(wanted: &GroupService, selector: BTreeMap<String, String>) -> Service
     ServiceSpec {
         type_: Some(kind.to_owned()),
         external_traffic_policy: traffic.map(str::to_owned),
+        load_balancer_source_ranges: service::source_ranges(kind, &wanted.client_networks),
         selector: Some(selector),
         ip_family_policy: service::families(kind),
         // Keep a client on one node, because a JSON-RPC filter exists only on the node that installed it.

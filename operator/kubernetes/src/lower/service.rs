@@ -1,5 +1,7 @@
 //! Builds the Services of a node: one for its peers, one for clients, and optionally one for peers in other clusters.
 
+use std::collections::BTreeMap;
+
 use althing_crds::v1alpha1::ServiceType;
 use althing_operator::name::NodeName;
 use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
@@ -8,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::context::LoweringContext;
 use super::node::{NodeContext, spec};
 use super::pod::port;
-use crate::child::{Child, ChildKind, Retention};
+use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names;
 
 const CLUSTER_IP: &str = "ClusterIP";
@@ -22,7 +24,16 @@ pub(super) fn p2p(node: &NodeContext<'_>) -> Child {
         ports: Some(vec![service_port(port::P2P, node.process.ports.p2p)]),
         ..common(node, CLUSTER_IP)
     };
-    child(node, names::p2p_service(&node.process.node), &service)
+    // Without an external Service, this is the one through which other agencies reach the node.
+    let wanted = node.spec.p2p.as_ref().and_then(|p2p| p2p.service.as_ref());
+    let wanted = wanted.filter(|it| matches!(it.type_, None | Some(ServiceType::ClusterIP)));
+    let annotations = wanted.map(|it| &it.annotations);
+    child(
+        &node.builder,
+        names::p2p_service(&node.process.node),
+        annotations,
+        &service,
+    )
 }
 
 /// Builds the Service for a node's RPC, channel and metrics ports. It routes traffic while the node serves at least one
@@ -37,7 +48,7 @@ pub(super) fn clients(node: &NodeContext<'_>) -> Child {
         ]),
         ..common(node, CLUSTER_IP)
     };
-    child(node, names::node(&node.process.node), &service)
+    child(&node.builder, names::node(&node.process.node), None, &service)
 }
 
 /// Builds the Service through which peers in other clusters reach the node, or returns `None` if the manifest requests
@@ -46,18 +57,21 @@ pub(super) fn clients(node: &NodeContext<'_>) -> Child {
 /// A load balancer uses the traffic policy `Local` to preserve the peers' IP addresses, by which the node limits
 /// handshakes. A node port cannot use it, because peers connect to a fixed machine and the pod may run on any.
 pub(super) fn external(node: &NodeContext<'_>) -> Option<Child> {
-    let (kind, traffic) = match node.spec.p2p.as_ref()?.service? {
+    let wanted = node.spec.p2p.as_ref()?.service.as_ref()?;
+    let (kind, traffic) = match wanted.type_? {
         ServiceType::ClusterIP => return None,
         ServiceType::NodePort => ("NodePort", "Cluster"),
         ServiceType::LoadBalancer => ("LoadBalancer", "Local"),
     };
     let service = ServiceSpec {
         external_traffic_policy: Some(traffic.to_owned()),
+        load_balancer_source_ranges: source_ranges(kind, &wanted.source_ranges),
         publish_not_ready_addresses: Some(true),
         ports: Some(vec![service_port(port::P2P, node.process.ports.p2p)]),
         ..common(node, kind)
     };
-    Some(child(node, names::external_service(&node.process.node), &service))
+    let name = names::external_service(&node.process.node);
+    Some(child(&node.builder, name, Some(&wanted.annotations), &service))
 }
 
 impl LoweringContext<'_> {
@@ -67,7 +81,7 @@ impl LoweringContext<'_> {
         let p2p = self.manifests.nodes.get(node)?.spec.p2p.as_ref()?;
         let advertised = p2p.advertise.as_ref()?;
         let port = self.live.node_ports.get(node)?;
-        (p2p.service == Some(ServiceType::NodePort) && !advertised.ends_with(&format!(":{port}"))).then(|| {
+        (p2p.service_type() == Some(ServiceType::NodePort) && !advertised.ends_with(&format!(":{port}"))).then(|| {
             format!(
                 "spec.p2p.advertise is {advertised}, and Service {} has the node port {port}: advertise that port, or forward to it",
                 names::external_service(node)
@@ -104,7 +118,23 @@ pub(super) fn service_port(name: &str, number: u16) -> ServicePort {
     }
 }
 
-fn child(node: &NodeContext<'_>, name: String, service: &ServiceSpec) -> Child {
-    node.builder
-        .child(ChildKind::Service, name, Retention::Owned, spec(service))
+/// Returns the `loadBalancerSourceRanges` of a Service of type `kind`. The API server refuses them on other types.
+pub(super) fn source_ranges(kind: &str, networks: &[String]) -> Option<Vec<String>> {
+    (kind == "LoadBalancer" && !networks.is_empty()).then(|| networks.to_vec())
+}
+
+/// Builds a Service. Its own `annotations` are treated like inherited ones, so that they are removed from it when the
+/// manifest drops them.
+pub(super) fn child(
+    builder: &ChildBuilder<'_>,
+    name: String,
+    annotations: Option<&BTreeMap<String, String>>,
+    service: &ServiceSpec,
+) -> Child {
+    let mut builder = builder.clone();
+    builder
+        .template
+        .annotations
+        .extend(annotations.cloned().unwrap_or_default());
+    builder.child(ChildKind::Service, name, Retention::Owned, spec(service))
 }

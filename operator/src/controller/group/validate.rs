@@ -11,7 +11,7 @@ use jiff::Timestamp;
 
 use super::inventory;
 use super::settings::group_config;
-use crate::controller::{Context, Hold, Outcome, consortium_named};
+use crate::controller::{Context, Hold, Outcome, consortium_named, template};
 use crate::name::{ConsortiumName, GroupName, NodeName};
 use crate::status::Reason;
 
@@ -82,6 +82,10 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
             .map_err(|_| Hold::field("spec.genesis.hash", format!("{text:?}"), "0x and 64 hex digits"))
     });
     let local = spec.local.clone().unwrap_or_default();
+    if let Some(service) = &local.service {
+        template::check_annotations("spec.local.service.annotations", &service.annotations)?;
+        template::check_networks("spec.local.service.clientNetworks", &service.client_networks)?;
+    }
     let config = group_config(&local.settings)?;
     Ok(ValidatedGroup {
         name: name.clone(),

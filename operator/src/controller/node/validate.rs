@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::net::IpAddr;
 
-use althing_crds::v1alpha1::{ExternalNode, Node, NodeSpec, NodeStorage};
+use althing_crds::v1alpha1::{ExternalNode, Node, NodeSpec, NodeStorage, PeerService, ServiceType};
 use althing_types::NodeId;
 use althing_types::config::{NodeConfig, PeerAddress};
 
@@ -71,6 +71,7 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
                     "an IP address without a port, such as 0.0.0.0",
                 ));
             }
+            p2p.service.iter().try_for_each(check_service)?;
             NodeForm::Own(Box::new(OwnNodeSpec {
                 advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
                 config: partial_config(spec)?,
@@ -84,6 +85,16 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
         agency,
         form,
     })
+}
+
+fn check_service(service: &PeerService) -> Outcome<()> {
+    let field = "spec.p2p.service.sourceRanges";
+    template::check_networks(field, &service.source_ranges)?;
+    if !service.source_ranges.is_empty() && service.type_ != Some(ServiceType::LoadBalancer) {
+        let found = "ranges that no load balancer would enforce";
+        return Err(Hold::field(field, found, "ranges together with type: LoadBalancer"));
+    }
+    template::check_annotations("spec.p2p.service.annotations", &service.annotations)
 }
 
 /// The lowest accepted memory limit for a node. It catches the common mistake `512m`, which Kubernetes reads as half a

@@ -81,7 +81,10 @@ fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) ->
         .nodes
         .get(node)
         .and_then(|object| object.spec.p2p.as_ref());
-    let is_inside = matches!(p2p.and_then(|p2p| p2p.service), None | Some(ServiceType::ClusterIP));
+    let is_inside = matches!(
+        p2p.and_then(|p2p| p2p.service_type()),
+        None | Some(ServiceType::ClusterIP)
+    );
     match &spec.advertise {
         Some(address) => Some(address.to_string()),
         None => internal_address(ctx, node).filter(|_| is_inside),

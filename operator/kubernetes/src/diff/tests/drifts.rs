@@ -425,7 +425,7 @@ fn a_deleted_child_comes_back() {
 fn a_repaired_external_service_keeps_its_node_port() {
     let mut fixture = Fixture::four_agencies();
     let spec = &mut fixture.manifests.nodes.values_mut().next().unwrap().spec;
-    spec.p2p.get_or_insert_default().service = Some(althing_crds::v1alpha1::ServiceType::NodePort);
+    spec.p2p = serde_json::from_value(json!({"service": {"type": "NodePort"}})).unwrap();
     let children = fixture.children();
     let live = applied(&children);
     let mut case = Case { children, live };
@@ -442,4 +442,33 @@ fn a_repaired_external_service_keeps_its_node_port() {
     let body = case.live[&(Service, "node-0-external".to_owned())].body();
     assert_eq!(body["spec"]["ports"].as_array().unwrap().len(), 1);
     assert_eq!(body["spec"]["ports"][0]["nodePort"], 30007);
+}
+
+#[test]
+fn annotations_and_source_ranges_come_and_go_and_change_no_pod() {
+    let mut fixture = Fixture::four_agencies();
+    let mut children_with = |annotations: &serde_json::Value, ranges: &[&str]| {
+        let service = |key: &str| json!({"type": "LoadBalancer", "annotations": annotations, key: ranges});
+        let node = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
+        node.p2p.get_or_insert_default().service = serde_json::from_value(service("sourceRanges")).unwrap();
+        let group = &mut fixture.manifests.groups.get_mut("group-1").unwrap().spec;
+        group.local.get_or_insert_default().service = serde_json::from_value(service("clientNetworks")).unwrap();
+        fixture.converge();
+        fixture.children()
+    };
+    let children = children_with(&json!({}), &[]);
+    let live = applied(&children);
+    let mut case = Case { children, live };
+    for (annotations, ranges) in [(json!({"internal": "true"}), vec!["192.0.2.0/24"]), (json!({}), vec![])] {
+        case.children = children_with(&annotations, &ranges);
+        let writes = case.writes();
+        assert!(writes.apply.iter().all(|it| it.child.kind != StatefulSet));
+        assert_eq!(writes.apply.iter().filter(|it| it.child.kind == Service).count(), 2);
+        case.execute(&writes);
+        for name in ["node-0-external", "group-1-rpc"] {
+            let body = case.live[&(Service, name.to_owned())].body();
+            assert_eq!(body["metadata"]["annotations"]["internal"], annotations["internal"]);
+            assert_eq!(body["spec"]["loadBalancerSourceRanges"][0], json!(ranges.first()));
+        }
+    }
 }

@@ -10,7 +10,7 @@ mod stores;
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{
-    AgreedMember, DeletionPolicy, ExternalNode, MemberRole, NodeP2p, NodeStorage, ServiceType,
+    AgreedMember, DeletionPolicy, ExternalNode, MemberRole, NodeP2p, NodeStorage, PeerService, ServiceType,
 };
 use althing_operator::controller::attestation::Statement;
 use althing_operator::name::AgencyName;
@@ -492,7 +492,10 @@ fn a_node_for_other_clusters_has_a_service_more() {
     ] {
         let spec = &mut fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
         spec.p2p = Some(NodeP2p {
-            service: Some(service),
+            service: Some(PeerService {
+                type_: Some(service),
+                ..PeerService::default()
+            }),
             ..NodeP2p::default()
         });
         let external = fixture.child(ChildKind::Service, "node-0-external");
@@ -507,7 +510,10 @@ fn node_port_is_reported_when_another_one_is_advertised() {
     let mut fixture = Fixture::four_agencies();
     let name = node("node-0");
     fixture.manifests.nodes.get_mut(&name).unwrap().spec.p2p = Some(NodeP2p {
-        service: Some(ServiceType::NodePort),
+        service: Some(PeerService {
+            type_: Some(ServiceType::NodePort),
+            ..PeerService::default()
+        }),
         advertise: Some("a.example:30300".to_owned()),
         ..NodeP2p::default()
     });
