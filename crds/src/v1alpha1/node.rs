@@ -75,6 +75,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.suspend)").message("spec.external excludes spec.suspend: only its own agency stops a node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
+    validation = Rule::new("!has(self.external) || !has(self.serviceAccountName)").message("spec.external excludes spec.serviceAccountName: the node has no pod here"),
     validation = Rule::new("!has(self.external) || !has(self.encryption)").message("spec.external excludes spec.encryption: only its own agency has the node's disk"),
     validation = Rule::new("!has(self.external) || !has(self.backup)").message("spec.external excludes spec.backup: only its own agency has the node's ledgers"),
     validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
@@ -102,6 +103,12 @@ pub struct NodeSpec {
     /// change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
+    /// An existing ServiceAccount for the node's pod, such as one with a cloud identity. It needs the label
+    /// `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. Defaults to an account that the
+    /// operator creates. A change causes a rolling restart. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
+    pub service_account_name: Option<String>,
     /// Where the node keeps its ledgers (on a volume or in an external database), and how much history it keeps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<NodeStorage>,
@@ -153,6 +160,7 @@ impl NodeSpec {
             suspend: false,
             resources: None,
             template: None,
+            service_account_name: None,
             storage: None,
             encryption: None,
             backup: None,

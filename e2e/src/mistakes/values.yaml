@@ -115,6 +115,7 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
+    template.env: {usual: {NO_PROXY: .svc}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
@@ -164,6 +165,7 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
+    template.env: {usual: {NO_PROXY: .svc}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
@@ -262,6 +264,7 @@ values:
     rpc.clientNamespaces: {usual: [shop]}
     rpc.dnsNames: {usual: [ledger.bank.example]}
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
+    serviceAccountName: {wrong: nothing, others: althing-operator}
     settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
     encryption.secretName: {wrong: nothing}
     backup.endpoint: {wrong: "https://nowhere.example"}
@@ -290,6 +293,7 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
+    template.env: {usual: {NO_PROXY: .svc}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}

@@ -48,8 +48,8 @@ pub mod label {
     /// The label that users set to `true` on application pods, to let them reach the RPC, channel and metrics ports of
     /// the nodes in their namespace.
     pub const CLIENT: &str = "althing.dev/client";
-    /// The label on a user's Secret that names who may use it: `node.NAME`, `bridge.NAME`, or `agency.NAME` for all
-    /// nodes of an Agency.
+    /// The label on a user's Secret or ServiceAccount that names who may use it: `node.NAME`, `bridge.NAME`, or
+    /// `agency.NAME` for all nodes of an Agency.
     pub const SECRET_OF: &str = "althing.dev/secret-of";
     /// The label that is `true` on irreplaceable objects, which an admission policy protects from deletion.
     pub const KEEP: &str = althing_crds::KEEP_LABEL;

@@ -30,8 +30,10 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
         let mut template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
         // Egress rules are not part of the pod, so changing them must not restart it.
         template.egress = None;
+        let account = &node.spec.service_account_name;
+        let is_customised = template != Template::default() || account.is_some();
         let container = Container {
-            template: (template != Template::default()).then(|| keccak256(json!(template).to_string())),
+            template: is_customised.then(|| keccak256(json!([template, account]).to_string())),
             image: Some(image.clone()),
             resources: resources.clone(),
         };

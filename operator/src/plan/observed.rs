@@ -56,6 +56,8 @@ pub struct Observed {
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
+    /// For each Node and the ServiceAccount that it names but cannot use, a message with the cause and the remedy.
+    pub account_faults: BTreeMap<(NodeName, String), String>,
     /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The process of each node that has been started, including processes that have since stopped.

@@ -88,7 +88,7 @@ pub struct Container {
     /// The Node's `spec.resources` as JSON with sorted keys, or `None` for the default resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<String>,
-    /// The digest of the labels, annotations and scheduling settings that `spec.template` gives the pod, or `None` if
+    /// The digest of the settings that `spec.template` and `spec.serviceAccountName` give the pod, or `None` if
     /// there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<B256>,

@@ -14,7 +14,9 @@ const POD: &str = "pod/node-0-0";
 pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
     let reader = Reader::of(&case)?;
-    let git = manifests(1).replace(NODE_0, &format!("{NODE_0}encryption: {{secretName: node-0-disk}}, "));
+    let fields = "encryption: {secretName: node-0-disk}, serviceAccountName: cloud";
+    case.kubectl(&["create", "serviceaccount", "cloud"]).await?;
+    let git = manifests(1).replace(NODE_0, &format!("{NODE_0}{fields}, "));
     case.apply(&git.replace("size: 1Gi", "size: 1Gi, retention: {days: 90}"))
         .await?;
     let node = Object::node(&case, "node-0");
@@ -34,6 +36,10 @@ pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Cas
     node_says("althing.dev/secret-of=node.node-0").await?;
     ensure!(case.get("statefulset/node-0").await?.is_none(), "it got the Secret");
     reader.types(label).await?;
+    node_says("ServiceAccount cloud is not labelled").await?;
+    ensure!(case.get("statefulset/node-0").await?.is_none(), "it got the account");
+    case.kubectl(&["label", "serviceaccount", "cloud", "althing.dev/secret-of=node.node-0"])
+        .await?;
     whole(&case, CONVERGENCE).await?;
     let ledger = ledger(&case, 1);
     let acknowledged = ledger.commit(&ledger.account("before").await?, CONVERGENCE).await?;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_operator::manifest::Manifest;
-use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret};
+use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret, ServiceAccount};
 use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::{ApiResource, DynamicObject, PartialObjectMeta, Request};
 use kube::{Api, Client, Resource};
@@ -404,6 +404,18 @@ impl Writer {
     ) -> Result<Option<BTreeMap<String, String>>, WriteError> {
         let found = self.read::<PartialObjectMeta<Secret>>(namespace, &(), name).await?;
         Ok(found.map(|secret| secret.metadata.labels.unwrap_or_default()))
+    }
+
+    /// Fetches the labels of a ServiceAccount. Returns `None` if it does not exist.
+    pub async fn account_labels(
+        &self,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<BTreeMap<String, String>>, WriteError> {
+        let found = self
+            .read::<PartialObjectMeta<ServiceAccount>>(namespace, &(), name)
+            .await?;
+        Ok(found.map(|account| account.metadata.labels.unwrap_or_default()))
     }
 
     async fn read<K>(&self, namespace: &str, kind: &K::DynamicType, name: &str) -> Result<Option<K>, WriteError>

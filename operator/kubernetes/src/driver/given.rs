@@ -1,4 +1,4 @@
-//! Checks that the Secrets which Nodes and Bridges name exist and are labelled for them. Only the labels of these Secrets are read.
+//! Checks that the Secrets and ServiceAccounts which Nodes and Bridges name exist and are labelled for them. Only their labels are read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,11 +67,78 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
     unmounted
 }
 
-/// Checks a node's Secrets again before its pod is replaced, and explains why the next pod would lack one.
+/// Finds the ServiceAccounts that Nodes name but may not use. Like a Secret, an account is checked only until the
+/// node's StatefulSet has it.
+pub(super) async fn account_faults(
+    writer: &Writer,
+    objects: &NamespaceObjects,
+    manifests: &NamespaceManifests,
+) -> Result<BTreeMap<(NodeName, String), String>, WriteError> {
+    let mut faults = BTreeMap::new();
+    for (name, node) in &manifests.nodes {
+        let Some(account) = &node.spec.service_account_name else {
+            continue;
+        };
+        let is_in_use = child(objects, ChildKind::StatefulSet, &names::node(name)).is_some_and(|set| {
+            set.pointer("/spec/template/spec/serviceAccountName")
+                .is_some_and(|it| it == account)
+        });
+        if is_in_use {
+            continue;
+        }
+        let labels = writer.account_labels(manifests.namespace.as_str(), account).await?;
+        if let Some(fault) = account_fault(manifests, name, account, labels.as_ref()) {
+            faults.insert((name.clone(), account.clone()), fault);
+        }
+    }
+    Ok(faults)
+}
+
+/// Explains why `node` cannot use the ServiceAccount `name`, or returns `None` if it can. `labels` is `None` for a
+/// missing account.
+fn account_fault(
+    manifests: &NamespaceManifests,
+    node: &NodeName,
+    name: &str,
+    labels: Option<&BTreeMap<String, String>>,
+) -> Option<String> {
+    let user = ObjectRef::Node(node.clone());
+    let Some(labels) = labels else {
+        return Some(format!(
+            "ServiceAccount {name} is not in this namespace; make it, with the label {}={}",
+            label::SECRET_OF,
+            label_value(&user)
+        ));
+    };
+    if labels.get(label::NAME).is_some_and(|it| it == label::ALTHING_OPERATOR) {
+        return Some(format!(
+            "ServiceAccount {name} belongs to the operator; make another one for the node"
+        ));
+    }
+    unlabelled(
+        manifests,
+        &user,
+        ("ServiceAccount", name),
+        SecretLabel::UserOrAgency,
+        labels,
+    )
+}
+
+/// Checks a node's Secrets and ServiceAccount again before its pod is replaced, and explains why the next pod would lack one.
 ///
 /// A dry run of the pod does not check mounts, and no watch reports that such a Secret has been deleted.
 pub(super) async fn lacking(writer: &Writer, snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<String> {
     let manifests = &snapshot.cached.manifests;
+    let spec = manifests.nodes.get(node).map(|it| &it.spec);
+    if let Some(account) = spec.and_then(|it| it.service_account_name.as_ref()) {
+        let fault = match writer.account_labels(manifests.namespace.as_str(), account).await {
+            Ok(labels) => account_fault(manifests, node, account, labels.as_ref()),
+            Err(error) => Some(error.to_string()),
+        };
+        if let Some(fault) = fault {
+            return Some(format!("its next pod cannot use spec.serviceAccountName: {fault}"));
+        }
+    }
     for secret in snapshot.plan.desired.secrets.get(node)? {
         let field = secret.field;
         let labels = match writer.secret_labels(manifests.namespace.as_str(), &secret.name).await {
@@ -94,29 +161,49 @@ fn label_fault(
 ) -> Option<String> {
     let name = &secret.name;
     let missing = format!("Secret {name} is not in this namespace");
-    let node = match (secret.label, user) {
-        (None, _) => return labels.is_none().then_some(missing),
-        (Some(SecretLabel::UserOrAgency), ObjectRef::Node(node)) => manifests.nodes.get(node),
-        (Some(_), _) => None,
-    };
-    // The value includes the kind, because whoever writes a Node can give it the name of a Bridge or an Agency.
-    let kind = user.kind().to_ascii_lowercase();
-    let value = format!("{kind}.{}", user.name());
-    let agency = node.map(|it| format!("agency.{}", it.spec.agency));
-    let is_allowed = |found: &String| *found == value || Some(found) == agency.as_ref();
-    let or_agency = if agency.is_some() { " or its agency" } else { "" };
-    let label = label::SECRET_OF;
-    match (labels, secret.required_key) {
+    match (labels, secret.label.and(secret.required_key)) {
+        (Some(labels), _) => unlabelled(manifests, user, ("Secret", name.as_str()), secret.label?, labels),
         (None, None) => Some(missing),
         (None, Some(key)) => Some(format!(
-            "{missing}; make it, with the key {key} and the label {label}={value}"
-        )),
-        (Some(labels), _) if labels.get(label).is_some_and(is_allowed) => None,
-        (Some(_), _) => Some(format!(
-            "Secret {name} is not labelled for this {kind}{or_agency}; if it is meant for it, run kubectl -n {} label --overwrite secret {name} {label}={value}",
-            manifests.namespace
+            "{missing}; make it, with the key {key} and the label {}={}",
+            label::SECRET_OF,
+            label_value(user)
         )),
     }
+}
+
+/// Returns the value of the label that marks an object for `user`. It includes the kind, because whoever writes a Node
+/// can give it the name of a Bridge or an Agency.
+fn label_value(user: &ObjectRef) -> String {
+    format!("{}.{}", user.kind().to_ascii_lowercase(), user.name())
+}
+
+/// Explains how to label an existing object for the Node or Bridge `user`, or returns `None` if it has the label.
+fn unlabelled(
+    manifests: &NamespaceManifests,
+    user: &ObjectRef,
+    (kind, name): (&str, &str),
+    needed: SecretLabel,
+    labels: &BTreeMap<String, String>,
+) -> Option<String> {
+    let node = match (needed, user) {
+        (SecretLabel::UserOrAgency, ObjectRef::Node(node)) => manifests.nodes.get(node),
+        _ => None,
+    };
+    let value = label_value(user);
+    let agency = node.map(|it| format!("agency.{}", it.spec.agency));
+    let is_allowed = |found: &String| *found == value || Some(found) == agency.as_ref();
+    let label = label::SECRET_OF;
+    if labels.get(label).is_some_and(is_allowed) {
+        return None;
+    }
+    let or_agency = if agency.is_some() { " or its agency" } else { "" };
+    Some(format!(
+        "{kind} {name} is not labelled for this {}{or_agency}; if it is meant for it, run kubectl -n {} label --overwrite {} {name} {label}={value}",
+        user.kind().to_ascii_lowercase(),
+        manifests.namespace,
+        kind.to_ascii_lowercase()
+    ))
 }
 
 #[cfg(test)]
@@ -172,6 +259,29 @@ mod tests {
         assert_eq!(fault("bridge.node-0"), None);
         for other in ["node.node-0", "agency.agency-a", "bridge.rlc"] {
             assert!(fault(other).unwrap().ends_with("althing.dev/secret-of=bridge.node-0"));
+        }
+    }
+
+    #[test]
+    fn account_is_given_only_to_the_node_or_agency_it_names_and_is_never_the_operators() {
+        let manifests = Fixture::four_agencies().manifests;
+        for (labels, is_usable) in [
+            (json!(null), false),
+            (json!({}), false),
+            (json!({label::SECRET_OF: "node.node-0"}), true),
+            (json!({label::SECRET_OF: "agency.agency-a"}), true),
+            (json!({label::SECRET_OF: "node.node-1"}), false),
+            (json!({label::SECRET_OF: "agency.agency-b"}), false),
+            (json!({label::SECRET_OF: "node-0"}), false),
+            (json!({label::SECRET_OF: "bridge.node-0"}), false),
+            (
+                json!({label::SECRET_OF: "node.node-0", label::NAME: label::ALTHING_OPERATOR}),
+                false,
+            ),
+        ] {
+            let labels: Option<BTreeMap<String, String>> = from_value(labels).unwrap();
+            let fault = account_fault(&manifests, &node("node-0"), "cloud", labels.as_ref());
+            assert_eq!(fault.is_none(), is_usable, "{labels:?}: {fault:?}");
         }
     }
 

@@ -209,7 +209,8 @@ impl Reconciliation<'_> {
             !status.is(ConditionType::Ready) && provided.any(|(identity, _)| names::owner_of(identity) == status.object)
         });
         let awaits_secret = !snapshot.state.observed.secret_faults.is_empty();
-        if stalled_by_key || awaits_pair || awaits_secret || stores::is_waiting(snapshot) {
+        let awaits_account = !snapshot.state.observed.account_faults.is_empty();
+        if stalled_by_key || awaits_pair || awaits_secret || awaits_account || stores::is_waiting(snapshot) {
             next = next.min(REQUEUE_UNWATCHED);
         }
         if snapshot.state.locations.values().any(|location| location.is_provided) {

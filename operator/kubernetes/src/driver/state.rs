@@ -85,10 +85,12 @@ impl Reconciliation<'_> {
             // Facts from peers or an earlier accepted spec are in force, and may refer to other keys and records.
             // The old state is dropped first, because each holds a copy of the responses.
             let secret_faults = std::mem::take(&mut state.observed.secret_faults);
+            let account_faults = std::mem::take(&mut state.observed.account_faults);
             drop(state);
             state = self.read_state(&objects, manifests, now).await?;
             // Keep the Secret faults of rejected specs, so that those Secrets are checked again too.
             state.observed.secret_faults.extend(secret_faults);
+            state.observed.account_faults.extend(account_faults);
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = in_force.manifests {
@@ -132,6 +134,7 @@ impl Reconciliation<'_> {
         observed.canary_period = context.settings.canary_period;
         observed.genesis_budget = Some(context.cache.budget.genesis_budget(objects));
         observed.secret_faults = super::given::secret_faults(&context.writer, objects, manifests).await?;
+        observed.account_faults = super::given::account_faults(&context.writer, objects, manifests).await?;
         observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
         let live = live_children(objects, &contents);
         let mut facts = LiveFacts::of(&live);

@@ -58,13 +58,14 @@ pub const DATA_VOLUME: &str = "data";
 
 pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
     let template = &node.builder.template;
+    let account = node.spec.service_account_name.clone();
     PodSpec {
         node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
         // The manifest's types have the same JSON form as Kubernetes' own, and only add size limits.
         tolerations: store::tolerations(node.store(), serde_json::from_value(json(&template.tolerations)).ok()),
         image_pull_secrets: serde_json::from_value(json(&template.image_pull_secrets)).ok(),
         priority_class_name: template.priority_class_name.clone(),
-        service_account_name: Some(names::node(&node.process.node)),
+        service_account_name: Some(account.unwrap_or_else(|| names::node(&node.process.node))),
         automount_service_account_token: Some(false),
         // A namespace with many Services would fill the environment with their addresses.
         enable_service_links: Some(false),
@@ -209,6 +210,8 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     {
         variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
     }
+    let declared = node.builder.template.env.iter();
+    variables.extend(declared.map(|(name, value)| variable(name, value.clone())));
     variables
 }
 

@@ -34,8 +34,8 @@ use crate::child::ChildKind;
 use crate::lower::leaf;
 use crate::names;
 
-/// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `agents`, `canary_period` and
-/// `genesis_budget`.
+/// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`,
+/// `agents`, `canary_period` and `genesis_budget`.
 pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
@@ -55,6 +55,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
             .collect(),
         // The driver fills this in after reading the Secrets' labels.
         secret_faults: BTreeMap::new(),
+        account_faults: BTreeMap::new(),
         // The driver fills this in from the agents' responses.
         agents: BTreeMap::new(),
         processes: pods.processes(),

@@ -189,6 +189,7 @@ pub fn plan(
         return Err(Hold::field("spec.backup.target", found, "s3://BUCKET/PREFIX"));
     }
     let secrets = usable_secrets(ctx, &node.name, endpoint.container.is_some())?;
+    account_hold(ctx, &node.name).map_or(Ok(()), Err)?;
     let certificate = certificate?;
     let listener = listener.transpose()?;
     Ok(facts(Some(OwnNode {
@@ -201,6 +202,14 @@ pub fn plan(
         secrets,
         spec,
     })))
+}
+
+/// Returns why a Node must wait, if it names a ServiceAccount that was observed to be unusable.
+fn account_hold(ctx: &Context<'_>, node: &NodeName) -> Option<Hold> {
+    let account = ctx.manifests.nodes.get(node)?.spec.service_account_name.clone()?;
+    let fault = ctx.observed.account_faults.get(&(node.clone(), account))?;
+    let text = format!("spec.serviceAccountName: {fault}");
+    Some(Hold::pending(Reason::ReferenceMissing, text))
 }
 
 /// Returns the Secrets that a Node names. Fails if one of them was observed to be unusable.

@@ -58,6 +58,10 @@ pub struct OwnNodeSpec {
 pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
+    if spec.service_account_name.as_deref() == Some(name.as_str()) {
+        let found = "the Node's own name, under which the operator creates a ServiceAccount";
+        return Err(Hold::field("spec.serviceAccountName", found, "another name, or none"));
+    }
     let agency = AgencyName::new(spec.agency.clone())
         .map_err(|error| Hold::field("spec.agency", format!("{:?}", error.found), "the name of an Agency"))?;
     let form = match &spec.external {

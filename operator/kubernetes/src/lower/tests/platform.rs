@@ -159,3 +159,18 @@ fn narrowed_egress_lets_an_encrypted_node_reach_vault() {
     let policy = fixture.child(ChildKind::NetworkPolicy, "node-0").body;
     assert_eq!(policy["spec"]["egress"][3]["ports"][0]["port"], 8200);
 }
+
+#[test]
+fn pod_gets_its_environment_and_account_by_a_restart_and_no_api_token() {
+    let mut fixture = with_template(json!({"env": {"NO_PROXY": ".svc"}}));
+    let before = pod(&fixture, "node-0");
+    let variables = before["spec"]["containers"][0]["env"].as_array().unwrap();
+    assert!(variables.contains(&json!({"name": "NO_PROXY", "value": ".svc"})));
+    let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
+    spec.service_account_name = Some("cloud".to_owned());
+    fixture.converge();
+    let after = pod(&fixture, "node-0");
+    assert_eq!(after["spec"]["serviceAccountName"], "cloud");
+    assert_eq!(after["spec"]["automountServiceAccountToken"], false);
+    assert_ne!(after["metadata"]["annotations"], before["metadata"]["annotations"]);
+}
