@@ -1,118 +1,40 @@
-//! Estimates from a node's metrics when its disk will be full.
+//! Decides when a node's disk needs more space.
 
-use serde::Serialize;
+use althing_types::status::DiskStatus;
 
-use crate::metrics::{Sample, named};
-
-const DAY_SECONDS: f64 = 86_400.0;
 /// The number of remaining days below which a disk counts as running out of space. The alert `AlthingDiskRunsOut` uses
 /// the same threshold.
-const DAYS_MIN: u64 = 14;
+pub const DAYS_MIN: u64 = 14;
 
-/// An estimate of how long a node's free disk space will last at the current rate of growth.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct DiskForecast {
-    pub free_bytes: u64,
-    pub bytes_per_day: u64,
-    /// The number of whole days until the disk is full.
-    pub days_left: u64,
-}
-
-impl DiskForecast {
-    /// Computes the disk forecast from a node's metrics. Returns `None` if the node has not measured any growth of its
-    /// data.
-    pub fn of(metrics: &[Sample]) -> Option<Self> {
-        let value = |name| named(metrics, name).next().map(|sample| sample.value);
-        let free_bytes = value("althing_data_free_bytes")? as u64;
-        let bytes_per_day = (value("althing_data_growth_bytes_per_second")? * DAY_SECONDS) as u64;
-        Some(Self {
-            free_bytes,
-            bytes_per_day,
-            days_left: free_bytes.checked_div(bytes_per_day)?,
-        })
-    }
-
-    /// Returns whether the disk will be full in less than two weeks.
-    pub const fn runs_out(&self) -> bool {
-        self.days_left < DAYS_MIN
-    }
-
-    /// Formats the time until the disk is full, for example as "3 days" or "over 10 years".
-    pub fn lasts(&self) -> String {
-        match self.days_left {
-            0 => "less than a day".to_owned(),
-            1 => "1 day".to_owned(),
-            3_654.. => "over 10 years".to_owned(),
-            days => format!("{days} days"),
-        }
-    }
-}
-
-impl std::fmt::Display for DiskForecast {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let free = self.free_bytes >> 20;
-        let daily = self.bytes_per_day.div_ceil(1 << 20);
-        write!(f, "{} ({free} MiB free, {daily} MiB more a day)", self.lasts())
-    }
-}
-
-/// The state of the file system that holds a node's data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Disk {
-    pub size_bytes: u64,
-    /// Whether it needs more space: less than a fifth is free, or less than half and that runs out within two weeks.
-    pub is_short: bool,
-}
-
-impl Disk {
-    /// Reads the state from a node's metrics. Returns `None` if the node has not measured its file system.
-    pub fn of(metrics: &[Sample]) -> Option<Self> {
-        let value = |name| named(metrics, name).next().map(|sample| sample.value as u64);
-        let size_bytes = value("althing_data_size_bytes").filter(|size| *size > 0)?;
-        let free_bytes = value("althing_data_free_bytes")?;
-        // The forecast alone is not enough, because a node that catches up grows far faster than it will afterwards.
-        let runs_out = free_bytes < size_bytes / 2 && DiskForecast::of(metrics).is_some_and(|it| it.runs_out());
-        Some(Self {
-            size_bytes,
-            is_short: runs_out || free_bytes < size_bytes / 5,
-        })
-    }
+/// Returns whether a disk needs more space: less than a fifth is free, or less than half and that runs out within
+/// [`DAYS_MIN`] days.
+pub const fn is_short(disk: DiskStatus) -> bool {
+    // The forecast alone is not enough, because a node that catches up grows far faster than it will afterwards.
+    let runs_out = disk.free_bytes < disk.size_bytes / 2 && disk.free_bytes / DAYS_MIN < disk.growth_bytes_per_day;
+    runs_out || disk.free_bytes < disk.size_bytes / 5
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::sample;
 
     #[test]
     fn disk_is_short_when_nearly_full_or_half_full_and_running_out() {
-        for (size, free, rate, expected) in [
-            (100, 20, 0, Some(false)),
-            (100, 19, 0, Some(true)),
-            (100, 50, 1, Some(false)),
-            (100, 49, 1, Some(true)),
-            (10_000_000, 4_000_000, 1, Some(false)),
-            (0, 0, 0, None),
+        for (size_bytes, free_bytes, growth_bytes_per_day, expected) in [
+            (100, 20, 0, false),
+            (100, 19, 0, true),
+            (100, 50, u64::MAX, false),
+            (100, 49, u64::MAX, true),
+            (100, 28, 2, false),
+            (100, 27, 2, true),
+            (0, 0, 0, false),
         ] {
-            let text = format!(
-                "althing_data_size_bytes {size}\nalthing_data_free_bytes {free}\nalthing_data_growth_bytes_per_second {rate}"
-            );
-            let disk = Disk::of(&text.lines().filter_map(sample).collect::<Vec<_>>());
-            assert_eq!(disk.map(|it| it.is_short), expected, "{text}");
+            let disk = DiskStatus {
+                size_bytes,
+                free_bytes,
+                growth_bytes_per_day,
+            };
+            assert_eq!(is_short(disk), expected, "{disk:?}");
         }
-    }
-
-    #[test]
-    fn days_are_told_only_when_the_data_grow() {
-        let told = |rate: &str| {
-            let text = format!("althing_data_free_bytes 10737418240\nalthing_data_growth_bytes_per_second {rate}");
-            let forecast = DiskForecast::of(&text.lines().filter_map(sample).collect::<Vec<_>>());
-            forecast.map(|it| (it.to_string(), it.runs_out()))
-        };
-        let words = "2 days (10240 MiB free, 4120 MiB more a day)";
-        assert_eq!(told("50000.0"), Some((words.to_owned(), true)));
-        assert!(told("0.5").is_some_and(|(words, runs_out)| words.starts_with("over 10 years") && !runs_out));
-        assert_eq!(["0.0", "-7.0", "NaN"].map(told), [None, None, None]);
     }
 }

@@ -34,7 +34,7 @@
 //!   application.
 //! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `why`.
 //! - `quantity` compares Kubernetes resource quantities.
-//! - `metrics` parses a node's metrics, and `disk` estimates from them when its disk will be full.
+//! - `disk` decides when a node's disk needs more space.
 //! - `edge` has the traits and the reconciliation round of a synchronous edge.
 
 pub mod accounts;
@@ -46,7 +46,6 @@ pub mod edge;
 pub mod genesis;
 pub mod governance;
 pub mod manifest;
-pub mod metrics;
 pub mod name;
 pub mod node_files;
 pub mod permissions;

@@ -6,7 +6,7 @@
 //!    The raw result is an `Observation` (module `observation`).
 //! 2. `StatusClient` (module `client`) adds the governance state of each group.
 //! 3. `NamespaceStatus::of` (module `build`) derives roles, live sealers and verdicts, without I/O. The resulting types
-//!    are in `model`, `approval`, `bridge`, `certificate` and `object`.
+//!    are in `model`, `approval`, `bridge`, `certificate`, `disk` and `object`.
 //! 4. If the caller uses `StatusClient::diagnose`, the findings of `doctor` are added.
 //!
 //! `render` formats the result as tables or as JSON.
@@ -17,6 +17,7 @@ mod bridge_table;
 mod build;
 mod certificate;
 mod client;
+mod disk;
 mod index;
 mod model;
 mod object;
@@ -25,11 +26,11 @@ pub mod render;
 #[cfg(test)]
 mod tests;
 
-pub use althing_operator::disk::DiskForecast;
 pub use approval::Approval;
 pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 pub use certificate::Certificate;
 pub use client::StatusClient;
+pub use disk::DiskForecast;
 pub use index::NamespaceIndex;
 pub use model::{
     AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,

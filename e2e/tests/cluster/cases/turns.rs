@@ -187,7 +187,7 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
         running.is_whole().await?;
         ensure!(pods(case).await? == before, "{reason}: a pod was taken away");
     }
-    // The volumes of our own cluster are folders, which the operator can tell only from the node's metrics.
+    // The volumes of our own cluster are folders, which the operator can tell only from the node's status.
     if case.target().cluster().is_some() {
         case.apply(&usual.replace("size: 1Gi", "size: 1Gi, maxSize: 5Gi"))
             .await?;

@@ -3,10 +3,11 @@
 //! An expansion is a patch of its own, and lowering then keeps the larger request. As a part of the generated claim, a
 //! refused expansion would hold back the node's restarts and upgrades, although nobody has changed its manifest.
 
-use althing_operator::disk::Disk;
+use althing_operator::disk::is_short;
 use althing_operator::name::NodeName;
 use althing_operator::quantity;
 use althing_operator::status::ObjectRef;
+use althing_types::status::DiskStatus;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 use tracing::{info, warn};
@@ -33,7 +34,7 @@ enum Growth {
 }
 
 /// Decides whether a volume grows. Returns `None` if there is nothing to do or to report.
-fn decide(volume: &Volume, disk: Disk, limit: &str, now: Timestamp) -> Option<Growth> {
+fn decide(volume: &Volume, disk: DiskStatus, limit: &str, now: Timestamp) -> Option<Growth> {
     let capacity = volume.capacity.as_deref()?;
     let capacity_bytes = quantity::bytes(capacity)?;
     let limit_bytes = quantity::bytes(limit)?;
@@ -44,7 +45,7 @@ fn decide(volume: &Volume, disk: Disk, limit: &str, now: Timestamp) -> Option<Gr
             "spec.storage.maxSize has no effect, because its volume of {capacity} is part of a larger file system: remove the field, and watch the free space there"
         )));
     }
-    if !disk.is_short {
+    if !is_short(disk) {
         return None;
     }
     let next = volume.grown_at.and_then(|at| at.checked_add(PAUSE).ok());
@@ -75,7 +76,7 @@ fn decide(volume: &Volume, disk: Disk, limit: &str, now: Timestamp) -> Option<Gr
 }
 
 /// Decides about the volume of `node`, if it may grow and the node keeps its ledgers there.
-fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName, disk: Disk) -> Option<Growth> {
+fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Growth> {
     let facts = &snapshot.state.facts;
     if !facts.on_volume.contains(node) || facts.leaving.contains(node) || snapshot.plan.desired.is_stored(node) {
         return None;
@@ -83,7 +84,7 @@ fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName, disk: Disk) -> Optio
     let storage = snapshot.cached.manifests.nodes.get(node)?.spec.storage.as_ref()?;
     decide(
         facts.volumes.get(node)?,
-        disk,
+        snapshot.state.observed.reports.get(node)?.disk?,
         storage.max_size.as_deref()?,
         snapshot.now,
     )
@@ -92,16 +93,15 @@ fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName, disk: Disk) -> Optio
 /// Requests the expansions that are due, and notes in a Node's status why its volume cannot grow. A refused expansion
 /// is tried again in the next reconciliation.
 pub(super) async fn enlarge(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
-    let disks = reconciliation.context.reports.disks(reconciliation.namespace.as_str());
-    for (node, disk) in disks {
-        let note = match growth_of(snapshot, &node, disk) {
+    for node in snapshot.state.observed.reports.keys() {
+        let note = match growth_of(snapshot, node) {
             None => None,
             Some(Growth::Held(note)) => Some(note),
-            Some(Growth::To(size)) => request(reconciliation, snapshot, &node, &size).await,
+            Some(Growth::To(size)) => request(reconciliation, snapshot, node, &size).await,
         };
         reconciliation
             .failures
-            .note(ObjectRef::Node(node), note.into_iter().collect());
+            .note(ObjectRef::Node(node.clone()), note.into_iter().collect());
     }
 }
 
@@ -157,10 +157,10 @@ mod tests {
     }
 
     /// A file system on a device of `size`, which is short of space.
-    fn short(size: &str) -> Disk {
-        Disk {
+    fn short(size: &str) -> DiskStatus {
+        DiskStatus {
             size_bytes: u64::try_from(quantity::bytes(size).unwrap() / 100 * 95).unwrap(),
-            is_short: true,
+            ..DiskStatus::default()
         }
     }
 
@@ -181,8 +181,8 @@ mod tests {
 
     #[test]
     fn volume_with_enough_space_stays() {
-        let disk = Disk {
-            is_short: false,
+        let disk = DiskStatus {
+            free_bytes: 5 << 30,
             ..short("10Gi")
         };
         for limit in ["1", "10Gi", "999999Ti"] {

@@ -4,7 +4,6 @@
 //! Polling runs in the background, so that an unresponsive node does not delay reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +27,7 @@ use super::snapshot::NamespaceSnapshot;
 use crate::cache::{Item, Kind, NamespaceObjects};
 use crate::lower::PodProcess;
 use crate::node_client::{
-    GroupCounts, PollRate, PollResult, RequestError, RpcAddress, ask_disks, fetch_chain, fetch_removals, fetch_report,
+    GroupCounts, PollRate, PollResult, RequestError, RpcAddress, fetch_chain, fetch_removals, fetch_report,
 };
 use crate::observe::collect_manifests;
 use crate::placement::ports;
@@ -68,9 +67,7 @@ pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
     let rounds = schedule(due, |namespace| poll_and_enqueue(Arc::clone(&context), namespace));
     let idle = |round: u32| if round == 0 { context.cache.namespaces() } else { vec![] };
     let of_agents = schedule(idle, |namespace| super::agents::poll(Arc::clone(&context), namespace));
-    let of_disks = schedule(idle, |namespace| poll_disks(Arc::clone(&context), namespace));
-    stop.run_until_cancelled(futures::future::join3(rounds, of_agents, of_disks))
-        .await;
+    stop.run_until_cancelled(futures::future::join(rounds, of_agents)).await;
 }
 
 /// Calls `poll` at every tick for each namespace that `due` returns for the tick's number, unless its last poll is
@@ -134,16 +131,6 @@ async fn poll_and_enqueue(context: Arc<Context>, namespace: String) {
         }
     });
     let _ = requests.await;
-}
-
-/// Polls the disks that may grow. This is separate from the other requests, so that a blocked metrics port cannot make
-/// nodes count as down.
-async fn poll_disks(context: Arc<Context>, namespace: String) {
-    let nodes = context.reports.of(&namespace).growing.clone();
-    let disks = ask_disks(nodes).await;
-    if context.reports.set_disks(&namespace, disks) {
-        context.queue.push(&namespace);
-    }
 }
 
 /// Polls every running node of a namespace. Returns whether the result can change the plan.
@@ -211,13 +198,7 @@ async fn answers(
     let (reports, unanswered) = client.reports(&groups).await;
     let chains = client.chains(manifests, &reports).await;
     let pod = |node: &NodeName| Some((node.clone(), objects.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
-    let growing = |node: &NodeName| {
-        let storage = manifests.nodes.get(node)?.spec.storage.as_ref()?;
-        let address = node_endpoints.get(node)?.metrics;
-        storage.max_size.is_some().then(|| (node.clone(), address))
-    };
     Some(PollResult {
-        growing: reports.keys().filter_map(growing).collect(),
         pods: reports.keys().filter_map(pod).collect(),
         received: super::bundles::exchange(client, manifests, objects, reports.keys().cloned().collect()).await,
         removals: client.removals(manifests, &reports).await,
@@ -234,7 +215,6 @@ pub(super) struct NodeEndpoint {
     /// The identity whose certificate the node presents on its RPC port.
     listener: Identity,
     address: RpcAddress,
-    metrics: SocketAddr,
 }
 
 pub(super) type NodeEndpoints = BTreeMap<NodeName, NodeEndpoint>;
@@ -265,19 +245,17 @@ pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &Namespace
         let ip = pod.address.filter(|_| pod.is_running)?;
         let running = pod.process.as_deref().and_then(|text| PodProcess::read(text).ok());
         let agency = manifests.agencies.get_key_value(object.spec.agency.as_str())?.0;
-        // The ports that it was started with; the manifest may have others by now.
-        let listening = running.map_or_else(|| ports(object), |process| process.ports);
         let address = RpcAddress {
             host: format!("{}.{namespace}.svc", names::node(node)),
             ip,
             response_bytes_max,
-            port: listening.rpc,
+            // The port that it was started with; the manifest may have another one by now.
+            port: running.map_or_else(|| ports(object), |process| process.ports).rpc,
         };
         let endpoint = NodeEndpoint {
             agency: agency.clone(),
             listener: manifests.rpc_identity(node),
             address,
-            metrics: SocketAddr::new(ip, listening.metrics),
         };
         Some((node.clone(), endpoint))
     });
@@ -391,7 +369,6 @@ impl<'a> NodeClient<'a> {
             agency,
             listener,
             address,
-            ..
         } = self.node_endpoints.get(node).ok_or_else(not_running)?;
         let none = |of: &str| RequestError::NoCertificate {
             agency: agency.clone(),

@@ -5,7 +5,6 @@
 
 mod agents;
 mod client;
-mod disks;
 mod limits;
 mod reports;
 
@@ -14,6 +13,5 @@ pub use client::{
     AdminCredentials, CredentialsError, RequestError, RpcAddress, TlsConfigCache, exchange_bundles, fetch_chain,
     fetch_removals, fetch_report, send, tls_over,
 };
-pub use disks::{Disks, ask_disks};
 pub use limits::GroupCounts;
 pub use reports::{PollRate, PollResult, ReportCache};

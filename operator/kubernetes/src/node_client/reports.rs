@@ -2,10 +2,10 @@
 //! requires a reconciliation.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use althing_governance::logs::Removals;
+use althing_operator::disk::is_short;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_types::available_range::HistoryStatus;
@@ -13,7 +13,6 @@ use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, Checkpoint};
 
 use super::agents::AgentAnswers;
-use super::disks::Disks;
 
 /// The result of polling all nodes of a namespace once.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -29,8 +28,6 @@ pub struct PollResult {
     pub received: althing_operator::bundle_gossip::Received,
     /// The UID of the pod that last responded for each node, in this poll or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
-    /// The metrics address of each node that responded and whose volume may grow.
-    pub growing: BTreeMap<NodeName, SocketAddr>,
     /// The running nodes that did not respond to this poll.
     pub unanswered: BTreeSet<NodeName>,
     /// The nodes that count as down, because they responded neither to this poll nor to the previous one.
@@ -56,7 +53,6 @@ pub struct ReportCache {
     newest: Mutex<HashMap<String, Arc<PollResult>>>,
     poll_rates: Mutex<HashMap<String, PollRate>>,
     agents: Mutex<HashMap<String, Arc<AgentAnswers>>>,
-    disks: Mutex<HashMap<String, Disks>>,
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -114,29 +110,11 @@ impl ReportCache {
         locked(&self.agents).insert(namespace.to_owned(), Arc::clone(&answers)) != Some(answers)
     }
 
-    /// Returns the latest state of the disks that may grow in a namespace.
-    pub fn disks(&self, namespace: &str) -> Disks {
-        locked(&self.disks).get(namespace).cloned().unwrap_or_default()
-    }
-
-    /// Stores the state of a namespace's disks. Returns whether it has changed in more than the sizes, which some file
-    /// systems change with every write.
-    pub fn set_disks(&self, namespace: &str, disks: Disks) -> bool {
-        let mut all = locked(&self.disks);
-        let before = all.remove(namespace).unwrap_or_default();
-        let is_same = is_equal_by(&before, &disks, |old, new| old.is_short == new.is_short);
-        if !disks.is_empty() {
-            all.insert(namespace.to_owned(), disks);
-        }
-        !is_same
-    }
-
     /// Removes the poll results and the poll rate of a namespace.
     pub fn forget(&self, namespace: &str) {
         locked(&self.newest).remove(namespace);
         locked(&self.poll_rates).remove(namespace);
         locked(&self.agents).remove(namespace);
-        locked(&self.disks).remove(namespace);
     }
 
     /// Sets how often a namespace's nodes are polled.
@@ -159,7 +137,6 @@ fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
         removals,
         received,
         pods,
-        growing: _,
         unanswered: _,
         unresponsive,
     } = new;
@@ -180,6 +157,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         stores,
         backups,
         encryption,
+        disk,
     } = new;
     let stable = |group: &GroupStatus| GroupStatus {
         // Only the change from height 0 matters: the first block is recorded, so that the group never starts without
@@ -206,6 +184,8 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         && old.stores == *stores
         && old.backups == *backups
         && old.encryption == *encryption
+        // The free space changes with every write, and on some file systems so does the size.
+        && old.disk.map(is_short) == disk.map(is_short)
         && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
 }
 
@@ -215,6 +195,8 @@ fn is_equal_by<K: Eq, V>(old: &BTreeMap<K, V>, new: &BTreeMap<K, V>, is_same: im
 
 #[cfg(test)]
 mod tests {
+    use althing_types::status::DiskStatus;
+
     use super::*;
 
     #[test]
@@ -228,6 +210,22 @@ mod tests {
         assert!(reports.set("a", report(1)));
         assert!(!reports.set("a", report(2)));
         assert!(reports.set("a", PollResult::default()));
+    }
+
+    #[test]
+    fn disk_is_a_change_only_when_a_shortage_begins_or_ends() {
+        let report = |size_bytes, free_bytes| NodeStatus {
+            disk: Some(DiskStatus {
+                size_bytes,
+                free_bytes,
+                growth_bytes_per_day: 0,
+            }),
+            ..NodeStatus::default()
+        };
+        assert!(is_equivalent_report(&report(100, 90), &report(101, 30)));
+        assert!(!is_equivalent_report(&report(100, 30), &report(100, 19)));
+        assert!(is_equivalent_report(&report(100, 19), &report(100, 5)));
+        assert!(!is_equivalent_report(&report(100, 5), &report(150, 55)));
     }
 
     #[test]
