@@ -303,7 +303,7 @@ fn backup_after_an_interrupted_one_reuses_no_name_of_a_part() {
         added.retain(|it| !before.contains(it));
         added.sort();
         // An attempt that is killed just before its end leaves its parts, but no index.
-        let [index, part] = added.try_into().unwrap();
+        let [index, part]: [PathBuf; 2] = added.try_into().unwrap();
         fs::remove_file(index).unwrap();
         reaches(&folder, words, height);
         assert!(!part.exists(), "{words}: {part:?}");
