@@ -23,6 +23,7 @@ mod in_force;
 mod leases;
 mod manifests;
 mod requests;
+mod restores;
 mod revocations;
 mod rollover;
 mod rules;

@@ -8,7 +8,7 @@ use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use super::consortium::{manifests, whole};
+use super::consortium::{group, manifests, node, whole};
 use super::deletion::ends;
 use super::scene::{CONVERGED, Scene};
 
@@ -148,5 +148,26 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     ensure!(ledger.rpc("node-0").await?.receipt(lost).await?.is_none());
     let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
     ensure!(said.contains("is sound"), "{said}");
+    objects_newer_than_the_keys_wait(&home).await?;
     operator.stop().await
+}
+
+/// Applies a Group and a Node that the backup of the keys does not know.
+async fn objects_newer_than_the_keys_wait(home: &Case) -> anyhow::Result<()> {
+    home.apply(&group("group-2", 2, "sealers: [node-3]")).await?;
+    let files = home.eventually("node-3 to get group 2", CONVERGED, || async {
+        let files = home.get("configmap/node-3-config").await?.unwrap_or_default();
+        ensure!(files["data"]["group.2.genesis"].is_string());
+        Ok(files)
+    });
+    let files = files.await?;
+    ensure!(
+        files["data"]["group.2.checkpoint"].is_string(),
+        "group 2 may start at block 0"
+    );
+    home.apply(&node("node-4", "")).await?;
+    Object::node(home, "node-4")
+        .wait_for_condition("Stalled", "KeyMissing", CONVERGED)
+        .await?;
+    Ok(())
 }

@@ -8,6 +8,7 @@ use althing_e2e::operator::{Operator, footprints};
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
+use super::backups::block;
 use super::consortium::{CONVERGENCE, ledger, manifests, uid, whole};
 
 /// Three refreshes of a pod's files, each of which a kubelet may delay by over a minute.
@@ -49,6 +50,46 @@ async fn status(case: &Case, object: &str) -> anyhow::Result<Value> {
     Ok(case.get(object).await?.context("the object")?["status"].clone())
 }
 
+/// Restores the keys into a namespace that Git and the issuer have reached first. `old` is the Consortium's status.
+async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyhow::Result<()> {
+    let Desk(case, shell) = desk;
+    let backup = block("operations/backup.md", "## Back up", "sh")?;
+    let backup = backup.replace("-n trade", &format!("-n {}", case.namespace()));
+    shell.run_commands(&backup, CONVERGENCE).await?;
+
+    let namespace = case.another_namespace("restored").await?;
+    let new = case.within(&namespace);
+    let operator = Operator::start(&new).await?;
+    let issuer = Desk::new(&new)?;
+    issuer.renew("chain-pair", ("Consortium", "trade"), P256).await?;
+    new.kubectl(&[
+        "annotate",
+        "secret/chain-pair",
+        "cert-manager.io/certificate-name=chain",
+    ])
+    .await?;
+    for object in ["consortium/trade", "agency/agency-a"] {
+        let found = case.get(object).await?.context("the object")?;
+        let manifest = serde_json::json!({
+            "apiVersion": found["apiVersion"], "kind": found["kind"], "spec": found["spec"],
+            "metadata": {"name": found["metadata"]["name"], "annotations": {"althing.dev/has-backup": "true"}},
+        });
+        new.apply(&manifest.to_string()).await?;
+    }
+    case.eventually("the Consortium to wait for the restore", CONVERGENCE, || async {
+        let said = status(&new, "consortium/trade").await?.to_string();
+        ensure!(said.contains("KeyMissing"), "{said}");
+        Ok(())
+    })
+    .await?;
+    let restore = format!("kubectl althing restore -n {namespace} trade.age --identity backup.key");
+    shell.run_commands(&restore, CONVERGENCE).await?;
+    whole(&new, CONVERGENCE).await?;
+    let restored = status(&new, "consortium/trade").await?;
+    ensure!(restored["trusted"] == old["trusted"], "{restored}");
+    operator.stop().await
+}
+
 pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(case: Case) -> anyhow::Result<()> {
     let desk = Desk::new(&case)?;
     let owner = ("Consortium", "trade");
@@ -63,6 +104,7 @@ pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(
     whole(&case, CONVERGENCE).await?;
     let old = status(&case, "consortium/trade").await?;
     let pods = footprints(&case).await?;
+    saved_pair_replaces_an_unused_one(&desk, &old).await?;
 
     desk.renew("chain-pair", owner, P256).await?;
     let unready = std::sync::OnceLock::new();
