@@ -176,6 +176,8 @@ pub enum Symptom {
     // Clusters
     #[error("one kubectl delete namespace would remove its keys and ledgers")]
     NamespaceUnprotected,
+    #[error("has no known backup of its keys")]
+    KeysUnprotected,
     #[error("has no operator")]
     NoOperator,
     #[error("may have no operator")]

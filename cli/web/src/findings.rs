@@ -173,6 +173,7 @@ fn in_chinese(symptom: &Symptom) -> String {
             return format!("单个机构的控制力过大：{}", names.join("、"));
         }
         Symptom::NoSpareSealer => "无法容忍任何故障",
+        Symptom::KeysUnprotected => "没有已知的密钥备份",
         Symptom::NamespaceUnprotected => "一条 kubectl delete namespace 命令即可删除其密钥和账本",
         Symptom::OperatorUnknown => "可能没有控制器",
         Symptom::OperatorRefuses => "控制器不进行任何修复",

@@ -77,6 +77,12 @@ pub struct ConsortiumSpec {
     /// `spec.suspend` set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
+    /// Completes the restore with this id, which `kubectl althing restore` prints. Set it after all manifests have been
+    /// applied. Keys that are still missing are then generated, and Groups that are created later start at block 0. It
+    /// has no effect on any other restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 16))]
+    pub completed_restore: Option<String>,
     /// Metadata and scheduling settings of the objects created for the consortium and its agencies, groups and nodes. A
     /// change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -257,4 +263,18 @@ pub struct ConsortiumStatus {
     /// The expiry time of the consortium's root CA certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
+    /// The namespace's last restore, once `spec.completedRestore` has named it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub completed_restore: Option<CompletedRestore>,
+}
+
+/// A restore of a namespace's keys that a user has declared complete.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct CompletedRestore {
+    /// The id of the restore.
+    #[schemars(length(max = 16))]
+    pub id: String,
+    /// Groups that are created after this time are new. All others may have had blocks before the restore.
+    pub new_groups_after: Time,
 }

@@ -32,8 +32,8 @@ pub use bridge::{
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{
-    Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar, Registrar, Revocations,
-    Trust,
+    Admission, CompletedRestore, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar,
+    Registrar, Revocations, Trust,
 };
 pub use genesis_account::GenesisAccount;
 pub use group::{

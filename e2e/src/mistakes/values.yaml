@@ -65,9 +65,9 @@ lasting:
   Node: [storage.size, external.nodeId]
 
 unseen:
-  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend]
+  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
   Agency: [approval, image, suspend]
-  Group: [local.acceptedPowers, local.pauseUntil]
+  Group: [local.acceptedPowers, local.pauseUntil, local.startAtBlock0]
   Node: [deletionPolicy, p2p.listen, storage.engine, storage.maxSize, suspend]
 
 values:
@@ -99,6 +99,7 @@ values:
     image: {usual: &image "localhost/althing/node:0.1.0"}
     # A suspension restarts pods when it is taken back, so it has a case of its own.
     suspend: {usual: false}
+    completedRestore: {usual: r-0badcafe}
     "registrar.admit[].agency": {wrong: nobody, others: agency-a}
     "registrar.admit[].csrFingerprint": {wrong: *fingerprint}
     registrar.managed.keys: {wrong: [2, 1]}
@@ -225,6 +226,7 @@ values:
     "local.acceptedPowers[].agency": {usual: agency-b}
     "local.acceptedPowers[].powers": {usual: [Stop, Fork]}
     local.checkpoint: {wrong: block 5120}
+    local.startAtBlock0: {usual: r-0badcafe}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     local.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     local.service.clientNamespaces: {usual: [shop]}

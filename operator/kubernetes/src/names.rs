@@ -116,6 +116,10 @@ pub const ATTESTATIONS_FILE: &str = "attestations.json";
 pub const SPEC_FILE: &str = "spec.json";
 /// The ConfigMap entry that holds an agency's signed bundle of certificates and addresses, which nodes gossip.
 pub const BUNDLE_FILE: &str = "bundle.json";
+/// The name of the ConfigMap in which `kubectl althing restore` records the namespace's last restore.
+pub const RESTORE_RECORD: &str = "althing.restore";
+/// The entry of [`RESTORE_RECORD`] that holds the id of the restore.
+pub const RESTORE_ID: &str = "id";
 /// The suffix of the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
 /// The suffix of the name of a node's PersistentVolumeClaim.

@@ -3,11 +3,10 @@
 //! A key is generated only once (spec/safety.md 1), on the curve that the consortium's edition requires. If a key is
 //! missing but there is evidence that it has existed, its object is stalled until the key is restored.
 
-use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
 
-use super::{Context, Hold, Outcome, edition};
+use super::{Context, Hold, Outcome, edition, restore};
 use crate::plan::{Identity, KeyOrder, KeyState, PublicKey};
 use crate::status::Reason;
 
@@ -63,30 +62,6 @@ pub fn account(
     ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
 }
 
-/// Returns whether key generation must wait for a backup to be restored: a Consortium is annotated as having a backup,
-/// but the namespace has no CA key. This happens when manifests from Git reach an empty namespace first.
-///
-/// A restore writes the CA keys last, so finding one shows that it has finished. A key supplied by a vault would not
-/// show that. A root CA key therefore counts only if the operator manages it, and an agency's only if its administrator
-/// identity exists too.
-fn awaits_restore(ctx: &Context<'_>) -> bool {
-    let consortiums = &ctx.manifests.consortiums;
-    let is_own = |identity: &Identity| match identity {
-        Identity::AgencyCa(agency) => ctx.identity(&Identity::Admin(agency.clone())).is_some(),
-        Identity::ChainCa(key) => {
-            let registrar = consortiums
-                .get(key.consortium())
-                .and_then(|it| it.spec.registrar.as_ref());
-            registrar.is_some_and(|it| it.managed.is_some())
-        }
-        _ => false,
-    };
-    let mut annotations = consortiums.values().filter_map(|it| it.metadata.annotations.as_ref());
-    let mut identities = ctx.observed.identities.iter();
-    annotations.any(|all| all.get(HAS_BACKUP_ANNOTATION).is_some_and(|value| value != "false"))
-        && !identities.any(|(identity, found)| found.key.public().is_some() && is_own(identity))
-}
-
 fn ensure<R: PartialEq>(
     ctx: &Context<'_>,
     identity: &Identity,
@@ -119,11 +94,20 @@ fn ensure<R: PartialEq>(
                 (Some(found), _, _) => Some(found.as_str()),
                 (None, Some(_), _) => Some("its public half is recorded"),
                 (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate is there"),
-                (None, None, _) => awaits_restore(ctx).then_some("the Consortium is annotated althing.dev/has-backup"),
+                (None, None, _) => {
+                    restore::is_awaited(ctx).then_some("the Consortium is annotated althing.dev/has-backup")
+                }
             };
             if let Some(found) = found {
                 let text = format!(
                     "the key of {identity} is missing, but {found}: it is never made again; put it back from a backup"
+                );
+                return Err(Hold::stalled(Reason::KeyMissing, text));
+            }
+            if let Some(id) = restore::open(ctx).filter(|_| !identity.kind().is_replaceable()) {
+                let text = format!(
+                    "the key of {identity} is not in the restored backup. Restore a newer one, or accept a new key: {}",
+                    restore::how_to_complete(id)
                 );
                 return Err(Hold::stalled(Reason::KeyMissing, text));
             }

@@ -20,6 +20,7 @@ pub mod group;
 pub mod inherited;
 pub mod key;
 pub mod node;
+pub mod restore;
 mod settings;
 pub mod template;
 

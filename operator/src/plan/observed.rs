@@ -43,6 +43,8 @@ pub struct Observed {
     /// The groups that a node may have run, even if its folder has since been lost. They are recorded only on a single
     /// machine.
     pub started: BTreeSet<GroupName>,
+    /// The id of the last restore of the namespace's keys, if there was one ([`crate::controller::restore`]).
+    pub restore: Option<String>,
     /// The files found in the folders of all local nodes.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// The parsed contents of the nodes' well-formed `group.N.checkpoint` files.

@@ -306,6 +306,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 bundle: None,
                 asks: vec![],
                 unknown_agencies: vec![],
+                completed_restore: None,
                 store: Some(althing_crds::v1alpha1::NodeStoreStatus {
                     engine: None,
                     phase: althing_crds::v1alpha1::StorePhase::MovingOut,

@@ -5,14 +5,19 @@ use std::collections::BTreeMap;
 
 use althing_kubernetes::names::{self, annotation, label};
 use althing_kubernetes::secrets::{key_locations, private_key};
+use althing_operator::controller::restore::presumed_checkpoint;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
 use althing_operator::plan::file::is_checkpoint_record;
+use althing_operator::status::ObjectRef;
 use althing_types::genesis::parse_genesis;
 use althing_types::{CheckpointFile, backup, encryption};
 use anyhow::{anyhow, ensure};
 use serde::{Deserialize, Serialize};
+
+/// The annotation by which cert-manager names the Certificate that a Secret or a CertificateRequest belongs to.
+pub(super) const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
 
 /// The decrypted content of a backup of keys. It has the form of a Kubernetes `List`, so that `kubectl create` can also
 /// restore it.
@@ -57,7 +62,61 @@ pub(super) struct Metadata {
     annotations: BTreeMap<String, String>,
 }
 
+/// Returns whether creating the `missing` objects rebuilds a lost namespace, node or group, and does not merely repair a
+/// namespace that is in use.
+pub(super) fn is_rebuilding(missing: &[&Item], live: &[Item]) -> bool {
+    let is_empty = !is_in_use(live);
+    missing
+        .iter()
+        .any(|it| is_empty || it.is_node_config() || it.data.contains_key(names::GENESIS_FILE))
+}
+
+/// Returns whether a namespace has a genesis or an irreplaceable key, apart from the pairs that an issuer supplies.
+fn is_in_use(live: &[Item]) -> bool {
+    live.iter().any(|it| it.is_irreplaceable() && it.authority().is_none())
+}
+
 impl Item {
+    /// Returns the ConfigMap that records the restore `id`. It has no owner, so it is never part of a backup.
+    pub(super) fn restore_record(id: &str) -> Self {
+        Self {
+            api_version: "v1".to_owned(),
+            kind: Kind::ConfigMap,
+            metadata: Metadata {
+                name: names::RESTORE_RECORD.to_owned(),
+                labels: [(label::MANAGED_BY.to_owned(), label::ALTHING.to_owned())].into(),
+                annotations: BTreeMap::new(),
+            },
+            immutable: false,
+            r#type: None,
+            data: [(names::RESTORE_ID.to_owned(), id.to_owned())].into(),
+        }
+    }
+
+    pub(super) fn restore_id(&self) -> Option<&str> {
+        self.data.get(names::RESTORE_ID).map(String::as_str)
+    }
+
+    /// Returns the Consortium or Agency whose key is in this Secret, if it is a pair from an outside issuer.
+    pub(super) fn authority(&self) -> Option<ObjectRef> {
+        let labels = &self.metadata.labels;
+        let owner = ObjectRef::new(labels.get(label::KIND)?, labels.get(label::OWNER)?)?;
+        let is_authority = matches!(owner, ObjectRef::Consortium(_) | ObjectRef::Agency(_));
+        (is_authority && self.data.contains_key(names::PROVIDED_KEY_FILE)).then_some(owner)
+    }
+
+    /// Returns the name of the Certificate for which cert-manager has issued this pair, if the operator has never used it.
+    /// Only such a Secret may be overwritten. `live` has the namespace's objects.
+    pub(super) fn unused_certificate(&self, live: &[Self]) -> Option<String> {
+        let accepted = names::accepted(&self.authority()?);
+        let is_used = is_in_use(live) || live.iter().any(|it| it.metadata.name == accepted);
+        self.metadata
+            .annotations
+            .get(CERTIFICATE_NAME)
+            .filter(|_| !is_used)
+            .cloned()
+    }
+
     /// Returns the object's kind and name, formatted as `Kind/name`.
     pub(super) fn title(&self) -> String {
         format!("{:?}/{}", self.kind, self.metadata.name)
@@ -104,7 +163,8 @@ impl Item {
 
     /// Adds a checkpoint file (the record of how far a chain has got) to a node's ConfigMap for each group that has
     /// none. It claims only that height 1 was seen. Any group may have produced blocks since the backup was written,
-    /// and the file keeps its nodes from starting it at block 0 again.
+    /// and the file keeps its nodes from starting it at block 0 again, even if its Group is applied after the restore is
+    /// complete.
     pub(super) fn add_missing_checkpoints(&mut self) {
         if !self.is_node_config() {
             return;
@@ -114,22 +174,7 @@ impl Item {
         let documents: Vec<_> = documents.collect();
         for document in documents {
             let entry = self.data.entry(CheckpointFile::name(document.genesis.group_id));
-            // The height also keeps a copy of a volume from before the first block from voting.
-            entry.or_insert_with(|| {
-                CheckpointFile {
-                    seen_height: 1,
-                    ..CheckpointFile::new(document.hash)
-                }
-                .render()
-            });
-        }
-    }
-
-    /// Removes a node's checkpoint files, which record how far each chain has got, so that its groups may start at
-    /// block 0.
-    pub(super) fn remove_checkpoints(&mut self) {
-        if self.is_node_config() {
-            self.data.retain(|file, _| !is_checkpoint_record(file));
+            entry.or_insert_with(|| presumed_checkpoint(document.hash).render());
         }
     }
 
@@ -206,10 +251,13 @@ impl Archive {
                  says what it waits for",
                 location.secret
             );
-            ranks.insert(
-                location.secret,
-                matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_)),
-            );
+            let rank = match identity {
+                Identity::ChainCa(_) | Identity::AgencyCa(_) => 2_u8,
+                // It ends the operator's wait if an issuer supplies the agency's key.
+                Identity::Admin(_) => 1,
+                _ => 0,
+            };
+            ranks.insert(location.secret, rank);
         }
         items.sort_by_key(|item| (item.kind, ranks.get(&item.metadata.name).copied()));
         for item in &mut items {
@@ -381,8 +429,38 @@ mod tests {
         item.keep_only_membership();
         item.add_missing_checkpoints();
         assert_eq!(item.data["group.7.checkpoint"], "saved");
-        item.remove_checkpoints();
-        assert_eq!(Vec::from_iter(item.data.keys()), ["group.7.genesis"]);
+    }
+
+    fn owned(kind: &str, name: &str, file: &str) -> Item {
+        let metadata = json!({"name": name, "labels": {label::KIND: "Consortium", label::OWNER: "trade"}});
+        serde_json::from_value(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata, "data": {file: ""}}))
+            .unwrap()
+    }
+
+    #[test]
+    fn only_an_unused_pair_from_cert_manager_may_be_replaced() {
+        let mut pair = owned("Secret", "chain-pair", "tls.key");
+        assert_eq!(pair.unused_certificate(&[]), None);
+        pair.metadata
+            .annotations
+            .insert(CERTIFICATE_NAME.to_owned(), "chain".to_owned());
+        assert_eq!(pair.unused_certificate(std::slice::from_ref(&pair)).unwrap(), "chain");
+        let accepted = owned("ConfigMap", "consortium.trade.accepted", names::SPEC_FILE);
+        assert_eq!(pair.unused_certificate(&[accepted]), None);
+        assert_eq!(
+            pair.unused_certificate(&archive("a-key", "Opaque").unwrap().items),
+            None
+        );
+    }
+
+    #[test]
+    fn repairing_a_secret_opens_no_restore() {
+        let live = archive("a-key", "Opaque").unwrap().items;
+        let key = owned("Secret", "b-key", names::KEY_FILE);
+        let genesis = owned("ConfigMap", "a-genesis", names::GENESIS_FILE);
+        assert!(!is_rebuilding(&[&key], &live) && !is_rebuilding(&[], &[]));
+        assert!(is_rebuilding(&[&key], &[]) && is_rebuilding(&[&genesis], &live));
+        assert!(!Item::restore_record("r-1").is_kept());
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! `kubectl althing backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
 //! volume: keys, certificates and the operator's records (docs/operations/backup.md).
 //!
-//! `archive` selects the objects, and `age` encrypts the file. A restore only creates missing objects, and never
-//! overwrites one.
+//! `archive` selects the objects, and `age` encrypts the file. A restore creates the missing objects. The only key that it
+//! overwrites is one that cert-manager has just issued, and that was never used.
 
 mod age;
 mod archive;
@@ -13,18 +13,21 @@ use std::path::PathBuf;
 
 use althing_cli::terminal::output::{self, Format};
 use althing_crds::HAS_BACKUP_ANNOTATION;
+use althing_crds::v1alpha1::Consortium;
 use althing_kubernetes::names::{MANAGER, label};
+use althing_operator::controller::restore::{completes, has_backup, how_to_complete};
+use althing_operator::edge::entropy::with_entropy;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
-use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
 use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
-use archive::{Archive, Item, Kind};
+use archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_rebuilding};
 
 #[derive(Debug, Args)]
 #[command(subcommand_negates_reqs = true, subcommand_precedence_over_arg = true)]
@@ -49,9 +52,6 @@ pub(crate) struct RestoreArgs {
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
-    /// Let groups without any ledger start at block 0, and accept their old transactions again
-    #[arg(long)]
-    from_block_0: bool,
 }
 
 pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
@@ -83,11 +83,7 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
         Format::Json => output::json(&json!({"written": titles}))?,
         Format::Table => output::text(&format!("{} objects of {scope} are in {name}\n", titles.len()))?,
     }
-    if !manifests
-        .consortiums
-        .values()
-        .any(|it| it.annotations().contains_key(HAS_BACKUP_ANNOTATION))
-    {
+    if !has_backup(&manifests) {
         output::line_to_stderr(&format!(
             "althing: annotate the Consortium {HAS_BACKUP_ANNOTATION}: \"true\" in Git, so that an empty cluster waits for the restore \
              instead of making new keys"
@@ -99,24 +95,27 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
 pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
     let mut archive = read().with_context(|| format!("read {}", options.file.display()))?;
-    if options.from_block_0 {
-        archive.items.iter_mut().for_each(Item::remove_checkpoints);
-    } else {
-        archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
-    }
+    archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
+    // An issuer's pairs come first: once the other objects exist, the operator uses whichever pair it finds.
+    archive.items.sort_by_key(|item| item.authority().is_none());
     let store = Store::connect(target).await?;
+    let existing = store.all().await?;
     ensure!(
-        !archive.is_foreign_to(&store.all().await?),
+        !archive.is_foreign_to(&existing),
         "nothing was restored: the file holds none of the keys that namespace {} has. Check the namespace and the file",
         store.namespace
     );
     let mut missing = vec![];
     let mut kept = vec![];
+    let mut unused = vec![];
     let mut conflicts = vec![];
     for item in &archive.items {
         match store.get(item).await? {
             None => missing.push(item),
-            Some(live) if item.conflicts_with(&live) => conflicts.push(item.title()),
+            Some(live) if item.conflicts_with(&live) => match live.unused_certificate(&existing) {
+                Some(certificate) if live.authority() == item.authority() => unused.push((item, certificate)),
+                _ => conflicts.push(item.title()),
+            },
             Some(_) => kept.push(item.title()),
         }
     }
@@ -127,19 +126,41 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
         store.namespace,
         conflicts.join(", ")
     );
+    let incomplete = "the restore is incomplete; remove the cause and run it again";
+    let id = store
+        .open_restore(is_rebuilding(&missing, &existing) && !options.dry_run)
+        .await?;
+    let mut replaced = vec![];
+    for (item, certificate) in unused {
+        if !options.dry_run {
+            store.delete_requests(&certificate).await.context(incomplete)?;
+            store.replace(item).await.context(incomplete)?;
+        }
+        replaced.push(item.title());
+    }
     for item in &missing {
-        let created = store.create(item, options.dry_run).await;
-        created.context("the restore is incomplete; remove the cause and run it again")?;
+        store.create(item, options.dry_run).await.context(incomplete)?;
     }
     let created: Vec<_> = missing.into_iter().map(Item::title).collect();
     let verb = if options.dry_run { "would be" } else { "were" };
     match format {
-        Format::Json => output::json(&json!({"created": created, "kept": kept, "dryRun": options.dry_run}))?,
-        Format::Table => output::text(&format!(
-            "{} objects {verb} created, {} were there\n",
-            created.len(),
-            kept.len()
-        ))?,
+        Format::Json => output::json(&json!({
+            "created": created, "replaced": replaced, "kept": kept, "openRestore": id, "dryRun": options.dry_run,
+        }))?,
+        Format::Table => {
+            let mut lines = vec![format!(
+                "{} objects {verb} created, {} were there",
+                created.len(),
+                kept.len()
+            )];
+            lines.extend(
+                replaced
+                    .iter()
+                    .map(|it| format!("the unused key and certificate in {it} {verb} replaced")),
+            );
+            lines.extend(id.as_deref().map(how_to_complete));
+            output::text(&format!("{}\n", lines.join("\n")))?;
+        }
     }
     let newer = archive.lacks(&store.all_with_given().await?);
     if !newer.is_empty() {
@@ -196,6 +217,61 @@ impl Store {
         found.map(|object| item(wanted.kind, &object)).transpose()
     }
 
+    /// Returns the id of the namespace's open restore. If there is none and `is_needed`, records a new one.
+    async fn open_restore(&self, is_needed: bool) -> anyhow::Result<Option<String>> {
+        let mut random = [0_u8; 4];
+        with_entropy(|fill| fill(&mut random))?;
+        // The prefix keeps YAML from reading the id as a number.
+        let id = format!("r-{:08x}", u32::from_be_bytes(random));
+        let record = Item::restore_record(&id);
+        let former = self.get(&record).await?;
+        if let Some(former) = former.as_ref().and_then(Item::restore_id) {
+            let api = Api::<Consortium>::namespaced(self.client.clone(), &self.namespace);
+            let consortiums = list_if_defined(&api, "Consortiums").await?;
+            if !consortiums.iter().any(|it| completes(it, former)) {
+                return Ok(Some(former.to_owned()));
+            }
+        }
+        if !is_needed {
+            return Ok(None);
+        }
+        match former {
+            Some(_) => self.replace(&record).await?,
+            None => self.create(&record, false).await?,
+        }
+        Ok(Some(id))
+    }
+
+    /// Deletes the CertificateRequests of a Certificate. cert-manager issues a new key if the one in the Secret differs from
+    /// that of its last request, but accepts a Secret for which it has no request.
+    async fn delete_requests(&self, certificate: &str) -> anyhow::Result<()> {
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("cert-manager.io", "v1", "CertificateRequest"));
+        let api = Api::<DynamicObject>::namespaced_with(self.client.clone(), &self.namespace, &resource);
+        for request in list_if_defined(&api, "CertificateRequests").await? {
+            if request
+                .annotations()
+                .get(CERTIFICATE_NAME)
+                .is_some_and(|it| it == certificate)
+            {
+                let name = request.name_any();
+                let deleted = api.delete(&name, &DeleteParams::default()).await.map(drop);
+                deleted.map_err(|error| anyhow!("delete CertificateRequest {name}: {}", describe_api_error(&error)))?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn replace(&self, item: &Item) -> anyhow::Result<()> {
+        let object: DynamicObject = serde_json::from_value(json!(item))?;
+        let replaced = self
+            .api(item.kind)
+            .replace(&item.metadata.name, &PostParams::default(), &object)
+            .await;
+        replaced
+            .map(drop)
+            .map_err(|error| anyhow!("replace {}: {}", item.title(), describe_api_error(&error)))
+    }
+
     async fn create(&self, item: &Item, dry_run: bool) -> anyhow::Result<()> {
         let params = PostParams {
             dry_run,
@@ -208,6 +284,18 @@ impl Store {
         created
             .map(drop)
             .map_err(|error| anyhow!("create {}: {}", item.title(), describe_api_error(&error)))
+    }
+}
+
+/// Lists the objects of a custom resource. A cluster that lacks its definition has none.
+async fn list_if_defined<K>(api: &Api<K>, what: &str) -> anyhow::Result<Vec<K>>
+where
+    K: kube::Resource + Clone + serde::de::DeserializeOwned + std::fmt::Debug,
+{
+    match api.list(&ListParams::default()).await {
+        Ok(found) => Ok(found.items),
+        Err(kube::Error::Api(status)) if status.code == 404 => Ok(vec![]),
+        Err(error) => bail!("list {what}: {}", describe_api_error(&error)),
     }
 }
 

@@ -8,7 +8,7 @@ use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use super::consortium::{group, manifests, node, whole};
+use super::consortium::{group, manifests, node, node_id, whole};
 use super::deletion::ends;
 use super::scene::{CONVERGED, Scene};
 
@@ -84,6 +84,8 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         Ok(())
     })
     .await?;
+    let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
+    ensure!(doctor.contains("althing.dev/has-backup"), "{doctor}");
     let keys = block("operations/backup.md", "## Back up", "sh")?;
     reader.types(&keys).await?;
     let git = git.replacen(
@@ -114,7 +116,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     let restored = reader.types(restore).await;
     // So that it goes with the case.
     case.another_namespace("lost").await?;
-    restored?;
+    let restored = restored?;
     let operator = Operator::start(&home).await?;
     let in_git = reader.shell.folder().join("YOUR-MANIFESTS");
     std::fs::write(&in_git, &git)?;
@@ -149,6 +151,17 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
     ensure!(said.contains("is sound"), "{said}");
     objects_newer_than_the_keys_wait(&home).await?;
+
+    let record = home.get("configmap/althing.restore").await?.unwrap_or_default();
+    let id = record["data"]["id"].as_str().context("the restore has no id")?;
+    let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
+    for said in [restored, doctor] {
+        ensure!(said.contains("completedRestore:") && said.contains(id), "{said}");
+    }
+    home.patch("consortium/trade", &json!({"spec": {"completedRestore": id}}))
+        .await?;
+    case.eventually("node-4 to get a key", CONVERGED, || node_id(&home, "node-4"))
+        .await?;
     operator.stop().await
 }
 

@@ -141,7 +141,6 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
     let restore = ["restore", &file, "--identity", &identity];
-    let anew = [&restore[..], &["--from-block-0"]].concat();
     let git = manifests(1).replacen(
         "{name: trade",
         "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
@@ -151,11 +150,15 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     Object::node(&git_first, "node-0")
         .wait_for_condition("Stalled", "KeyMissing", CONVERGENCE)
         .await?;
-    for (place, arguments) in [(&git_first, &restore[..]), (&keys_first, &anew), (&keys_first, &anew)] {
-        succeeds(&Plugin::new(place)?, arguments).await?;
+    for place in [&git_first, &keys_first] {
+        succeeds(&Plugin::new(place)?, &restore).await?;
     }
+    let record = keys_first.get("configmap/althing.restore").await?.unwrap_or_default();
+    let id = record["data"]["id"].as_str().context("the restore has no id")?;
+    let repeated = succeeds(&Plugin::new(&keys_first)?, &restore).await?;
+    ensure!(repeated.contains(id), "{repeated}");
     keys_first.apply(&git).await?;
-    // Without that flag, the group starts at block 0 again only by its committee's word.
+    // A group starts at block 0 again only by its committee's word, or by a decision in its spec.
     let recover = ["recover", "group-1", "--restored", "--sealers=node-0", "--as=agency-a"];
     let plugin = Plugin::new(&git_first)?;
     let document = case
@@ -165,6 +168,24 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     git_first
         .patch("ledgergroup/group-1", &json!({"spec": {"recovery": document}}))
         .await?;
+    let plugin = Plugin::new(&keys_first)?;
+    case.eventually("the other node-0 to abstain", CONVERGENCE, || {
+        succeeds(&plugin, &recover)
+    })
+    .await?;
+    keys_first
+        .patch(
+            "ledgergroup/group-1",
+            &json!({"spec": {"local": {"startAtBlock0": id}}}),
+        )
+        .await?;
+    case.eventually("the decision to be in force", CONVERGENCE, || async {
+        let group = keys_first.get("ledgergroup/group-1").await?.unwrap_or_default();
+        ensure!(group.to_string().contains("delete the pods"), "{group}");
+        Ok(())
+    })
+    .await?;
+    keys_first.kubectl(&["delete", "pod/node-0-0"]).await?;
     for place in [&git_first, &keys_first] {
         ensure!(identities(place).await? == before, "{place:?}");
         is_signed_again(place).await?;

@@ -14,8 +14,9 @@ use super::kubectl::Plugin;
 use super::scene::CONVERGED;
 
 /// The kinds of findings that are not compared: those about Kubernetes objects, and those that depend on the test machine's disk.
-const IGNORED: [&str; 7] = [
+const IGNORED: [&str; 8] = [
     "condition",
+    "keysUnprotected",
     "namespaceUnprotected",
     "noOperator",
     "operatorUnknown",

@@ -418,6 +418,14 @@ impl Writer {
         Ok(found.map(|account| account.metadata.labels.unwrap_or_default()))
     }
 
+    /// Returns whether an object exists, whatever the cache shows.
+    pub async fn exists(&self, namespace: &str, target: &Target, name: &str) -> Result<bool, WriteError> {
+        let found = self
+            .read::<PartialObjectMeta>(namespace, &target.resource, name)
+            .await?;
+        Ok(found.is_some())
+    }
+
     async fn read<K>(&self, namespace: &str, kind: &K::DynamicType, name: &str) -> Result<Option<K>, WriteError>
     where
         K: Resource + DeserializeOwned,

@@ -88,6 +88,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         genesis_budget: None,
         orphaned_ledgers: BTreeSet::new(),
         started: BTreeSet::new(),
+        restore: restore(input.objects),
         opening: BTreeSet::new(),
         checkpoint_reports: BTreeMap::new(),
         accepted: accepted(input),
@@ -146,6 +147,16 @@ fn attestations(objects: &NamespaceObjects, signer: &Identity) -> Option<String>
     let object = child(objects, ChildKind::ConfigMap, &names::attestations(signer)?)?;
     let text = object.pointer("/data")?.get(names::ATTESTATIONS_FILE)?.as_str()?;
     Some(text.to_owned())
+}
+
+/// Returns the id of the namespace's last restore. A damaged record still counts, under an id that a spec can name.
+fn restore(objects: &NamespaceObjects) -> Option<String> {
+    let record = child(objects, ChildKind::ConfigMap, names::RESTORE_RECORD)?;
+    let id = record
+        .get("data")
+        .and_then(|data| data.get(names::RESTORE_ID)?.as_str());
+    let id = id.filter(|id| (1..=16).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic()));
+    Some(id.unwrap_or("damaged").to_owned())
 }
 
 /// Returns the genesis document of each group that has a genesis ConfigMap.

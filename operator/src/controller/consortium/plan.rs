@@ -11,7 +11,7 @@ use super::rollover::rollover;
 use super::{RegistrarMode, ValidatedConsortium};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::key::{self, KeyEvidence};
-use crate::controller::{Context, Hold, Outcome, edition};
+use crate::controller::{Context, Hold, Outcome, edition, restore};
 use crate::manifest::read_spec;
 use crate::name::ChainKeyName;
 use crate::pki::{Profile, Role, inspect};
@@ -257,6 +257,17 @@ fn provided(
     identity: &Identity,
     secret_name: &str,
 ) -> Outcome<Certificate> {
+    // An issuer may have filled the Secret anew, and a restore replaces only a pair that was never used. A registrar
+    // without agencies of its own has no other key, so its accepted spec shows that the namespace is not empty.
+    let object = ObjectRef::Consortium(consortium.name.clone());
+    let has_agency = ctx.manifests.agencies.values().any(|it| it.spec.external.is_none());
+    if restore::is_awaited(ctx) && (has_agency || !ctx.observed.accepted.contains_key(&object)) {
+        let text = format!(
+            "Secret {secret_name} is not used before the keys are restored, because the Consortium is annotated \
+             althing.dev/has-backup; run kubectl althing restore"
+        );
+        return Err(Hold::stalled(Reason::KeyMissing, text));
+    }
     let observed = ctx.identity(identity);
     if let Some(KeyState::Unreadable(why)) = observed.map(|observed| &observed.key) {
         return Err(Hold::stalled(

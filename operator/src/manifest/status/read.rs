@@ -25,6 +25,7 @@ impl From<&ConsortiumStatus> for StatusFacts {
             trusted: status.trusted.clone(),
             revocations: status.revocations.clone(),
             unknown_agencies: status.unknown_agencies.clone(),
+            completed_restore: status.completed_restore.clone(),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             ..Self::default()
         }

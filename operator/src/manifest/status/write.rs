@@ -45,6 +45,7 @@ impl From<&StatusFacts> for ConsortiumStatus {
             fingerprint: facts.fingerprint.clone(),
             revocations: facts.revocations.clone(),
             unknown_agencies: facts.unknown_agencies.clone(),
+            completed_restore: facts.completed_restore.clone(),
             trusted: facts.trusted.iter().filter_map(|text| pem(Some(text))).collect(),
             certificate_not_after: not_after(facts),
             ..Self::default()

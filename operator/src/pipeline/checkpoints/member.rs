@@ -27,7 +27,8 @@ pub(super) enum Origin {
     PersonConfirmed,
     OtherAgency,
     /// The checkpoint (trusted block) comes from the node's own agency. This is recorded only to overwrite
-    /// [`Self::Person`] in a folder, where old files are not deleted.
+    /// [`Self::Person`] in a folder, where old files are not deleted, and to show that blocks which a restore only
+    /// presumed have since been reported.
     OwnAgency,
 }
 
@@ -107,7 +108,9 @@ impl<'a> Member<'a> {
             has_left,
             at,
         };
-        let unseen = member.recorded.filter(|it| it.seen_height == 0);
+        // A restore presumes height 1 without having seen it.
+        let presumed_height = u64::from(ctx.observed.restore.is_some());
+        let unseen = member.recorded.filter(|it| it.seen_height <= presumed_height);
         member.is_provisional = unseen.is_some_and(|it| member.has_origin(ctx, Origin::OtherAgency, it));
         Some(member)
     }

@@ -12,6 +12,7 @@
 //! any other, and are not passed on. `group.N.checkpoint-origin` identifies them, and `group.N.checkpoint-former` keeps
 //! what a user's checkpoint has replaced. Nodes read neither file.
 
+mod history;
 mod member;
 mod partners;
 
@@ -20,10 +21,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_types::status::{GroupStatus, is_below_checkpoint};
 use althing_types::{Checkpoint, CheckpointFile};
 
+use self::history::History;
 use self::member::{Member, Origin};
 use super::outcomes::Outcomes;
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
+use crate::controller::restore::presumed_checkpoint;
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::plan::File;
 
@@ -45,7 +48,7 @@ pub(crate) struct GroupCheckpoints<'a> {
     /// The local agencies of which a node has been in sync with the checkpoint (trusted block) in
     /// `spec.local.checkpoint`.
     pin_confirmed_by: BTreeSet<&'a AgencyName>,
-    has_had_blocks: bool,
+    history: History,
 }
 
 impl Outcomes {
@@ -85,18 +88,20 @@ impl<'a> GroupCheckpoints<'a> {
             .reduce(newer);
         let of_namespace = of_sealers.or_else(|| staying().flat_map(Member::confirmed).reduce(newer));
         let needs_partner = of_namespace.is_none() && staying().any(|it| !of_agencies.contains_key(it.agency));
+        let of_partners = if needs_partner {
+            partners::first_checkpoint(ctx, outcomes, group)
+        } else {
+            Ok(None)
+        };
+        let is_offered = !matches!(of_partners, Ok(None));
         Self {
             group,
             members,
             of_agencies,
             of_namespace,
-            of_partners: if needs_partner {
-                partners::first_checkpoint(ctx, outcomes, group)
-            } else {
-                Ok(None)
-            },
+            of_partners,
             pin_confirmed_by,
-            has_had_blocks: has_had_blocks(ctx, group),
+            history: History::of(ctx, group, is_offered || pin.is_some()),
         }
     }
 
@@ -110,7 +115,11 @@ impl<'a> GroupCheckpoints<'a> {
             origin = origin.or_else(|| member.pending_pin(ctx).map(|_| Origin::OwnAgency));
             member.needs_write(ctx, &file, origin)
         } else {
-            self.has_had_blocks || origin.is_some()
+            if self.history == History::Known && file == presumed_checkpoint(file.genesis) {
+                // The file alone would not show that a block was reported.
+                origin = origin.or(Some(Origin::OwnAgency));
+            }
+            matches!(self.history, History::Presumed | History::Known) || origin.is_some()
         };
         if is_needed { member.files(&file, origin) } else { vec![] }
     }
@@ -118,8 +127,11 @@ impl<'a> GroupCheckpoints<'a> {
     /// Chooses a node's next checkpoint file, and the origin to record for it. The order of precedence is
     /// `spec.local.checkpoint`, the node's report, its own agency, other local agencies, and external agencies.
     fn next_file(&self, member: &Member<'_>) -> (CheckpointFile, Option<Origin>) {
-        let empty = CheckpointFile::new(self.group.genesis.hash);
-        let mut file = member.kept.cloned().unwrap_or(empty);
+        let first = match self.history {
+            History::Presumed => presumed_checkpoint(self.group.genesis.hash),
+            _ => CheckpointFile::new(self.group.genesis.hash),
+        };
+        let mut file = member.kept.cloned().unwrap_or(first);
         if let Some(pinned) = &self.group.pinned_checkpoint {
             file.checkpoint.clone_from(&pinned.checkpoint);
             // A greater height may have been seen on the chain that the person rejects.
@@ -190,7 +202,7 @@ impl<'a> GroupCheckpoints<'a> {
     }
 
     /// Returns a message for the Group's status if its checkpoints (trusted blocks) may need a user's attention.
-    pub(super) fn note(&self) -> Option<String> {
+    pub(super) fn note(&self, ctx: &Context<'_>) -> Option<String> {
         if self.group.pinned_checkpoint.is_some() {
             let text = "spec.local.checkpoint keeps the operator from refreshing checkpoints; remove it when the nodes are in sync";
             return Some(text.to_owned());
@@ -200,6 +212,9 @@ impl<'a> GroupCheckpoints<'a> {
             let waits = |it: &Member<'_>| it.is_provisional && it.report.is_none_or(|report| report.height < height);
             return self.members.values().any(waits).then(|| format!(
 "your nodes have yet to reach block {height}, the checkpoint that {} has signed; if they do not, see docs/operations/checkpoints.md", offer.agency));
+        }
+        if self.of_partners.is_ok() && !self.members.is_empty() {
+            return self.history.note(ctx);
         }
         // A group that waits because of the disagreement reports it as its obstacle.
         self.of_partners
@@ -226,23 +241,4 @@ fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a 
 
 fn newer<'a>(one: &'a Checkpoint, other: &'a Checkpoint) -> &'a Checkpoint {
     if other.is_newer_than(one) { other } else { one }
-}
-
-/// Returns whether the group may have had blocks. Its nodes then get a file even without a checkpoint (trusted block),
-/// so that they do not start the group at block 0 again (ADR 0095).
-fn has_had_blocks(ctx: &Context<'_>, group: &GroupFacts) -> bool {
-    let observed = ctx.observed;
-    let id = group.group.id;
-    let genesis = group.genesis.hash;
-    let reports = observed.reports.values().map(|it| &it.groups);
-    let mut reports = reports
-        .chain(observed.checkpoint_reports.values())
-        .filter_map(|it| it.get(&id));
-    // If every folder with the group is gone, its checkpoint files are gone too.
-    let genesis_file = format!("group.{id}.genesis");
-    let is_lost = observed.started.contains(&group.group.name)
-        && !observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
-    is_lost
-        || observed.checkpoints.values().any(|it| it.genesis == genesis)
-        || reports.any(|it| it.height > 0 && it.genesis_hash == Some(genesis))
 }

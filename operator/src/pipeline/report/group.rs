@@ -96,7 +96,7 @@ impl StatusContext<'_> {
         }
         let note = self.unknown_readers(name, &facts);
         let mut status = self.status(object, found, facts);
-        let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note());
+        let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
     }

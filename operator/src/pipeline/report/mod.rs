@@ -19,7 +19,7 @@ use jiff::Timestamp;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RegistrarMode, RevocationList};
-use crate::controller::{Context, Hold, Outcome, progress};
+use crate::controller::{Context, Hold, Outcome, progress, restore};
 use crate::governance::VotePlan;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::accepted::Refusals;
@@ -181,7 +181,12 @@ impl StatusContext<'_> {
         }
         found.extend(self.trust_in_sync(name));
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
-        self.status(object, found, facts)
+        facts.completed_restore = restore::completed(self.ctx);
+        let mut status = self.status(object, found, facts);
+        if let Some(id) = restore::open(self.ctx) {
+            status.add_note(&restore::how_to_complete(id));
+        }
+        status
     }
 
     /// Builds a Consortium's `RenewalNeeded` condition. It is true if the root CA certificate is due for renewal and

@@ -1,0 +1,110 @@
+//! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
+//!
+//! `kubectl althing restore` records a new id in the namespace. That restore is *open* until a Consortium names the id in
+//! `spec.completedRestore`. Until then, any manifest may describe something that existed before the namespace was lost.
+
+use althing_crds::HAS_BACKUP_ANNOTATION;
+use althing_crds::v1alpha1::{CompletedRestore, Consortium, Group};
+use althing_types::{B256, CheckpointFile};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+
+use super::Context;
+use crate::manifest::NamespaceManifests;
+use crate::plan::Identity;
+
+/// How long after a restore's completion a Group may still belong to the same change of the manifests.
+const APPLY_TIME: SignedDuration = SignedDuration::from_mins(1);
+/// The same, if the Consortium was created with `spec.completedRestore`. The other manifests are then still on their way.
+const FIRST_APPLY_TIME: SignedDuration = SignedDuration::from_hours(1);
+
+/// Returns whether a Consortium is annotated as having a backup of the namespace's keys.
+pub fn has_backup(manifests: &NamespaceManifests) -> bool {
+    let consortiums = manifests.consortiums.values();
+    let mut annotations = consortiums.filter_map(|it| it.metadata.annotations.as_ref());
+    annotations.any(|all| all.get(HAS_BACKUP_ANNOTATION).is_some_and(|value| value != "false"))
+}
+
+/// Returns whether the namespace waits for a backup to be restored: a Consortium is annotated as having a backup, but
+/// the namespace has no CA key. This happens when manifests from Git reach an empty namespace first.
+///
+/// A restore writes the CA keys last, so finding one shows that it has finished. A key supplied by a vault would not
+/// show that. A root CA key therefore counts only if the operator manages it, and an agency's only if its administrator
+/// identity exists too.
+pub(crate) fn is_awaited(ctx: &Context<'_>) -> bool {
+    let is_own = |identity: &Identity| match identity {
+        Identity::AgencyCa(agency) => ctx.identity(&Identity::Admin(agency.clone())).is_some(),
+        Identity::ChainCa(key) => {
+            let consortium = ctx.manifests.consortiums.get(key.consortium());
+            let registrar = consortium.and_then(|it| it.spec.registrar.as_ref());
+            registrar.is_some_and(|it| it.managed.is_some())
+        }
+        _ => false,
+    };
+    let mut identities = ctx.observed.identities.iter();
+    has_backup(ctx.manifests) && !identities.any(|(identity, found)| found.key.public().is_some() && is_own(identity))
+}
+
+/// Returns the id of the namespace's restore while it is open.
+pub(crate) fn open<'a>(ctx: &Context<'a>) -> Option<&'a str> {
+    ctx.observed.restore.as_deref().filter(|_| completed(ctx).is_none())
+}
+
+/// Returns the completion of the namespace's restore, as a status has recorded it or is about to.
+pub(crate) fn completed(ctx: &Context<'_>) -> Option<CompletedRestore> {
+    let id = ctx.observed.restore.as_ref()?;
+    let statuses = ctx.observed.statuses.iter();
+    let mut recorded = statuses.filter_map(|it| it.facts.completed_restore.as_ref());
+    if let Some(recorded) = recorded.find(|it| it.id == *id) {
+        return Some(recorded.clone());
+    }
+    let consortium = ctx.manifests.consortiums.values().find(|it| completes(it, id))?;
+    let margin = match consortium.metadata.generation {
+        Some(1) => FIRST_APPLY_TIME,
+        _ => APPLY_TIME,
+    };
+    // The API server's clock may be ahead of the operator's.
+    let latest = ctx
+        .manifests
+        .groups
+        .values()
+        .filter_map(created)
+        .fold(ctx.now, Ord::max);
+    Some(CompletedRestore {
+        id: id.clone(),
+        new_groups_after: Time(Timestamp::from_second(latest.as_second() + margin.as_secs()).ok()?),
+    })
+}
+
+/// Returns whether the Consortium declares the restore `id` complete, or has done so before.
+pub fn completes(consortium: &Consortium, id: &str) -> bool {
+    let recorded = consortium.status.as_ref().and_then(|it| it.completed_restore.as_ref());
+    consortium.spec.completed_restore.as_deref() == Some(id) || recorded.is_some_and(|it| it.id == id)
+}
+
+/// Returns whether the group may have existed before the namespace was restored.
+pub(crate) fn may_predate(ctx: &Context<'_>, group: &Group) -> bool {
+    let times = completed(ctx).zip(created(group));
+    ctx.observed.restore.is_some() && times.is_none_or(|(restore, created)| created <= restore.new_groups_after.0)
+}
+
+fn created(group: &Group) -> Option<Timestamp> {
+    group.metadata.creation_timestamp.as_ref().map(|time| time.0)
+}
+
+/// Returns the checkpoint file of a group that may have had blocks, although none is known. Its height also keeps a copy
+/// of a volume from before the first block from voting.
+pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
+    CheckpointFile {
+        seen_height: 1,
+        ..CheckpointFile::new(genesis)
+    }
+}
+
+/// Returns the message that tells a user how to complete the restore `id`.
+pub fn how_to_complete(id: &str) -> String {
+    format!(
+        "restore {id} is open, so missing keys are not generated and no group starts at block 0. After the newest backup is restored \
+         and all manifests are applied, add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/backup.md)"
+    )
+}
