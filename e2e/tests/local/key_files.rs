@@ -11,12 +11,16 @@ const COMMANDS: Duration = Duration::from_secs(180);
 const ACCOUNT: &str = "0x9d8a62f656a8d1615c1294fd71e9cfb3e4855a4f";
 
 /// One node, whose registrar and governance account come from Secrets. `pair` writes a new chain key and certificate, both in DER.
+/// The certificate is issued by an intermediate under an RSA root.
 const START: &str = r#"
 secret() { printf '{apiVersion: v1, kind: Secret, metadata: {name: %s}, stringData: {passphrase: open sesame}, data: {%s}}\n' "$@" >"all/$1.yaml"; }
 pair() {
   openssl ecparam -name prime256v1 -genkey >chain.key
   key=$(openssl pkcs8 -topk8 -in chain.key -passout 'pass:open sesame' -outform DER | base64 -w0)
-  secret chain "tls.key: $key, tls.crt: $(openssl req -x509 -key chain.key -subj /CN=trade -outform DER | base64 -w0)"
+  openssl req -x509 -newkey rsa:2048 -nodes -keyout root.key -subj /CN=root -out root.crt 2>/dev/null
+  openssl req -x509 -newkey rsa:2048 -nodes -keyout middle.key -subj /CN=middle -CA root.crt -CAkey root.key -out middle.crt 2>/dev/null
+  crt=$(openssl req -x509 -key chain.key -subj /CN=trade -CA middle.crt -CAkey middle.key -outform DER | base64 -w0)
+  secret chain "tls.key: $key, tls.crt: $crt, ca.crt: $(cat root.crt middle.crt | base64 -w0)"
 }
 mkdir -p all
 cat >all/all.yaml <<'END'
@@ -59,8 +63,8 @@ async fn keys_are_taken_in_any_form_and_under_a_passphrase() {
     }
 
     let said = run(
-        r#"pair; althing up -f all >/dev/null; cd "$ALTHING_STATE/default/nodes/node-0/conf"
-        grep -c BEGIN ca.crt; openssl verify -CAfile ca.crt -untrusted node.crt node.crt
+        r#"pair; althing up -f all >/dev/null; althing sdk bank --out app; cd "$ALTHING_STATE/default/nodes/node-0/conf"
+        grep -c BEGIN ca.crt; openssl verify -CAfile "$OLDPWD/app/ca.crt" -untrusted node.crt node.crt
         openssl x509 -in ca.crt -noout -pubkey | cmp - <(openssl pkey -in "$OLDPWD/chain.key" -pubout)"#,
     )
     .await;

@@ -35,14 +35,30 @@ impl<'a> Desk<'a> {
         self.1.run_commands(&commands, CONVERGENCE).await.map(drop)
     }
 
-    /// A new key in SEC1 or PKCS#1, and a certificate of 90 days that signs itself.
+    /// A new key in SEC1 or PKCS#1, and a certificate of 90 days from an intermediate under a new root.
     async fn renew(&self, secret: &str, owner: (&str, &str), make_key: &str) -> anyhow::Result<()> {
         let script = format!(
             "{make_key} >tls.key
-             openssl req -x509 -key tls.key -subj /CN=trade -days 90 -addext keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign >tls.crt"
+             certify() {{ openssl req -x509 -days 90 -addext keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign \"$@\"; }}
+             {P256} >ca.key; certify -key ca.key -subj /CN=root >ca.crt
+             {P256} >middle.key; certify -key middle.key -subj /CN=middle -CA ca.crt -CAkey ca.key >middle.crt
+             certify -key tls.key -subj /CN=trade -CA middle.crt -CAkey middle.key | cat - middle.crt >tls.crt"
         );
-        let files = "--type=kubernetes.io/tls --from-file=tls.key --from-file=tls.crt --from-file=ca.crt=tls.crt";
+        let files = "--type=kubernetes.io/tls --from-file=tls.key --from-file=tls.crt --from-file=ca.crt";
         self.secret(&script, &format!("{secret} {files}"), owner).await
+    }
+
+    /// Checks that OpenSSL, as in Node.js and Python, verifies a node with the applications' `ca.crt`, and that the node
+    /// trusts a single certificate.
+    async fn check_trust(&self) -> anyhow::Result<()> {
+        let commands = format!(
+            r#"entry() {{ kubectl get secret -n {} "$1" -o "jsonpath={{.data.$2\.crt}}" | base64 -d; }}
+            entry agency-a-sdk ca >trust.crt; entry node-0-certificate node >node.crt
+            openssl verify -CAfile trust.crt -untrusted node.crt node.crt &&
+            test "$(entry node-0-certificate ca | grep -c BEGIN)" = 1"#,
+            self.0.namespace()
+        );
+        self.1.run_commands(&commands, CONVERGENCE).await.map(drop)
     }
 }
 
@@ -102,6 +118,7 @@ pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(
         case.apply(&serde_json::json!(object).to_string()).await?;
     }
     whole(&case, CONVERGENCE).await?;
+    desk.check_trust().await?;
     let old = status(&case, "consortium/trade").await?;
     let pods = footprints(&case).await?;
     saved_pair_replaces_an_unused_one(&desk, &old).await?;
@@ -153,6 +170,7 @@ pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(
         Ok(())
     })
     .await?;
+    desk.check_trust().await?;
     ledger(&case, 2).advance(CONVERGENCE).await?;
     operator.stop().await
 }
