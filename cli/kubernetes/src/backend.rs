@@ -12,6 +12,7 @@ use althing_cli::describe_error;
 use althing_cli::doctor::Finding;
 use althing_cli::status::{Gap, NamespaceStatus, Observation, Platform, Unreachable};
 use althing_client::http::Connection;
+use althing_kubernetes::lower::leaf;
 use althing_kubernetes::node_client::{AdminCredentials, tls_over};
 use althing_kubernetes::{names, secrets};
 use althing_operator::bundle_gossip::manifests_of;
@@ -448,7 +449,9 @@ fn published_trust(manifests: &NamespaceManifests, node: &NodeName) -> Option<St
         return agency.status.as_ref()?.client_authority.clone();
     }
     let consortium = manifests.consortiums.get(agency.spec.consortium.as_str())?;
-    Some(consortium.status.as_ref()?.trusted.join("\n"))
+    // Leave out the issuers that follow each chain certificate, because they also certify strangers.
+    let trusted = consortium.status.as_ref()?.trusted.iter();
+    Some(trusted.map(|pem| leaf(pem)).collect::<Vec<_>>().join("\n"))
 }
 
 /// Returns whether a JSON-RPC response, or any response in a batch, refuses the client because of the `read`

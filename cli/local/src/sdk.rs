@@ -8,8 +8,10 @@ use std::path::{Path, PathBuf};
 use althing_cli::sdk::{SdkArgs, SdkFolder};
 use althing_local_edge::LocalView;
 use althing_operator::clients::ClientSet;
+use althing_operator::pki::inspect;
 use althing_operator::plan::Identity;
 use althing_operator::sdk;
+use althing_operator::status::ObjectStatus;
 use althing_types::config::{NodeConfig, parse_node_config};
 use anyhow::{Context, ensure};
 use clap::Args;
@@ -60,8 +62,9 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     // Applications trust the authorities that the node trusts for them: during a rollover, both chain certificates.
     let trust = config.rpc.channel_tls.client_ca.as_ref();
     let trust = trust.context("the node's config.ini has no channel_client_ca; run althing up again")?;
+    let trust = with_issuers(&read(&node.folder.join(trust))?, &local.statuses(&namespace)?)?;
     let files = [
-        (sdk::TRUST, read(&node.folder.join(trust))?),
+        (sdk::TRUST, trust),
         (sdk::CERTIFICATE, chain),
         (sdk::KEY, read(&layout.key(&namespace, &identity))?),
     ];
@@ -74,6 +77,19 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
     let folder = SdkFolder::new(&options.sdk, files, peers)?.unless_revoked(&config.blacklist, &replace)?;
     folder.write(&options.out, global.output)?;
     Ok(true)
+}
+
+/// Returns the certificates in `trust`, each followed by the issuers that a Consortium's status lists for it.
+fn with_issuers(trust: &str, statuses: &[ObjectStatus]) -> anyhow::Result<String> {
+    let mut all = String::new();
+    for der in althing_key_files::certificates(trust.as_bytes())? {
+        let pem = althing_key_files::certificate_pem(&der);
+        let mut paths = statuses.iter().flat_map(|status| &status.facts.trusted);
+        let path = paths.find(|path| inspect::first(path) == inspect::first(&pem));
+        all.push_str(path.unwrap_or(&pem).trim());
+        all.push('\n');
+    }
+    Ok(all)
 }
 
 fn channel(config: &NodeConfig) -> SocketAddr {

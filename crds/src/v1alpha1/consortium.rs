@@ -165,9 +165,10 @@ pub struct Admission {
 #[serde(rename_all = "camelCase")]
 pub struct Trust {
     /// The trusted root CA certificates in PEM, in addition to that of `spec.registrar`. There are several during a
-    /// rollover.
+    /// rollover. Nodes trust only the first certificate of each entry. Its issuers may follow it, and are added to the
+    /// `ca.crt` of applications.
     #[serde(default)]
-    #[schemars(length(max = 8), inner(length(min = 64, max = 8192)))]
+    #[schemars(length(max = 8), inner(length(min = 64, max = 16384)))]
     pub certificates: Vec<String>,
     /// The SHA-256 fingerprint (DER) of the root CA certificate that currently issues agency certificates, as 64 hex
     /// digits. Required if several certificates are trusted.
@@ -246,10 +247,10 @@ pub struct ConsortiumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub fingerprint: Option<String>,
-    /// All trusted root CA certificates in PEM, the issuing one first. Other namespaces copy them into
-    /// `spec.trust.certificates`.
+    /// All trusted root CA certificates in PEM, the issuing one first. Each is followed by its issuers, if it has any.
+    /// Other namespaces copy the entries into `spec.trust.certificates`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16), inner(length(max = 8192)))]
+    #[schemars(length(max = 16), inner(length(max = 16384)))]
     pub trusted: Vec<String>,
     /// The signed revocation list, which other namespaces copy into `spec.revocations`. Set in the namespace that holds
     /// the root CA's key.

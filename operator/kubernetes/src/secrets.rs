@@ -9,7 +9,7 @@ use althing_operator::controller::bridge::recorded_agents;
 use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgentName, BridgeName};
-use althing_operator::pki::{KeyError, PrivateKey, inspect};
+use althing_operator::pki::{KeyError, PrivateKey, inspect, issuers};
 use althing_operator::plan::{FileDigest, Identity, KeyState, PublicKey};
 use althing_operator::sdk;
 use k8s_openapi::api::core::v1::Secret;
@@ -128,7 +128,7 @@ pub struct SecretContents {
     /// The digests of the configuration and certificate files in the Secret for each agency's applications. Immutable
     /// Secrets are omitted.
     pub sdk_files: BTreeMap<Identity, SdkDigests>,
-    /// The certificate in each user-provided key Secret, in PEM.
+    /// The certificate in each user-provided key Secret followed by its issuers, in PEM.
     pub provided_certificate: BTreeMap<Identity, String>,
     /// The identities whose key comes from a user's TLS Secret (`tls.key`) instead of the entry that the operator
     /// writes.
@@ -212,10 +212,10 @@ pub(crate) fn entry<'a>(secret: &'a Secret, name: &str) -> Option<&'a [u8]> {
     Some(&secret.data.as_ref()?.get(name)?.0)
 }
 
-/// Returns the certificate for `key` from the `tls.crt` entry of a user-provided Secret. If the entry has no such
+/// Returns the certificate for `key` and its issuers from a user-provided Secret. If the entry `tls.crt` has no
 /// certificate, returns the beginning of its text, so that the planner can report what is wrong.
 pub(crate) fn provided_certificate(key: &PublicKey, secret: &Secret) -> Option<String> {
     let file = entry(secret, PROVIDED_CERTIFICATE_FILE)?;
-    let found = althing_key_files::certificate_over(key.point()?.as_bytes(), file);
+    let found = issuers::path_in_secret(&key.point()?, file, entry(secret, names::TRUST_FILE));
     Some(found.unwrap_or_else(|_| String::from_utf8_lossy(file).chars().take(16 << 10).collect()))
 }

@@ -12,6 +12,7 @@ use zeroize::Zeroizing;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
+use althing_operator::controller::certificate::Certificate;
 use althing_operator::name::{AgencyName, AgentName, ChainKeyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::file::is_checkpoint_record;
 use althing_operator::plan::{
@@ -37,16 +38,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
     let genesis = genesis(layout, namespace)?;
     let statuses: Vec<ObjectStatus> = durable::read_json(&layout.statuses(namespace))?.unwrap_or_default();
     let mut identities = identities(layout, namespace)?;
-    // On one machine, statuses are protected as well as keys are, so they may supply the previously trusted
-    // certificates.
-    for status in statuses.iter().filter(|status| !status.facts.trusted.is_empty()) {
-        if let ObjectRef::Consortium(name) = &status.object
-            && let Some(chain) = identities.get_mut(&Identity::first_chain_ca(name.clone()))
-        {
-            chain.is_tls_pair = true;
-            chain.trusted = Some(status.facts.trusted.join("\n"));
-        }
-    }
+    add_trusted(&mut identities, &statuses);
     let is_started = |group: &&GroupName| !layout.unstarted(namespace, group).exists();
     let files = files(layout, namespace)?;
     Ok(Observed {
@@ -68,6 +60,28 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         statuses,
         ..Observed::default()
     })
+}
+
+/// Adds the previously trusted certificates to `identities`: the chain certificates alone to the chain keys, and with
+/// their issuers to the applications. On one machine, statuses are protected as well as keys are, so they may supply them.
+fn add_trusted(identities: &mut BTreeMap<Identity, ObservedIdentity>, statuses: &[ObjectStatus]) {
+    for status in statuses.iter().filter(|status| !status.facts.trusted.is_empty()) {
+        let paths = &status.facts.trusted;
+        for (identity, found) in &mut *identities {
+            match identity {
+                Identity::ChainCa(key) if status.object == ObjectRef::Consortium(key.consortium().clone()) => {
+                    let certificates = paths.iter().filter_map(|pem| Certificate::read(pem).ok());
+                    found.is_tls_pair = key.number() == 1;
+                    found.trusted = Some(certificates.map(|it| it.pem + "\n").collect());
+                }
+                Identity::Sdk(_) => found
+                    .trusted
+                    .get_or_insert_default()
+                    .push_str(&(paths.join("\n") + "\n")),
+                _ => {}
+            }
+        }
+    }
 }
 
 /// Reads the last accepted spec of each object. The file stores a list of pairs, because JSON allows only strings as

@@ -4,7 +4,7 @@ use althing_types::NodeId;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Hold, Outcome};
-use crate::pki::{CertificateFacts, Profile, inspect, renewal};
+use crate::pki::{CertificateFacts, Profile, inspect, issuers, renewal};
 use crate::plan::{CertificateOrder, Identity, IssueReason};
 use crate::status::Reason;
 
@@ -45,6 +45,8 @@ pub struct Certificate {
     pub pem: String,
     /// The parsed fields of the certificate.
     pub facts: CertificateFacts,
+    /// The outside authorities above a chain certificate, in PEM. Only applications may trust them.
+    issuers: String,
 }
 
 impl Certificate {
@@ -56,7 +58,26 @@ impl Certificate {
         let pem = plain
             .filter(|plain| plain.trim() != pem.trim())
             .unwrap_or_else(|| pem.to_owned());
-        Ok(Self { pem, facts })
+        Ok(Self {
+            pem,
+            facts,
+            issuers: String::new(),
+        })
+    }
+
+    /// Attaches the issuers of this chain certificate that the PEM text `candidates` contains.
+    pub fn with_issuers_from(mut self, candidates: &str) -> Self {
+        self.issuers = issuers::find(&self.pem, &[candidates.as_bytes()]);
+        self
+    }
+
+    /// Returns the certificate followed by its attached issuers, in PEM.
+    pub fn pem_with_issuers(&self) -> String {
+        if self.issuers.is_empty() {
+            self.pem.clone()
+        } else {
+            format!("{}\n{}", self.pem.trim_end(), self.issuers)
+        }
     }
 
     /// Returns whether `identity` has a private key in this namespace that matches this certificate. Only then can it

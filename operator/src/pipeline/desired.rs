@@ -81,9 +81,13 @@ impl Outcomes {
             .chains
             .iter()
             .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
-        let pem = |certificate: &Certificate| certificate.pem.clone();
         chains
-            .map(|(name, chain)| (name.clone(), chain.trusted.iter().map(pem).collect()))
+            .map(|(name, chain)| {
+                (
+                    name.clone(),
+                    chain.trusted.iter().map(Certificate::pem_with_issuers).collect(),
+                )
+            })
             .collect()
     }
 

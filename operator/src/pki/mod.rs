@@ -18,6 +18,7 @@ pub mod crl;
 pub mod governance_proof;
 pub mod inspect;
 pub mod issue;
+pub mod issuers;
 pub mod key;
 pub mod profile;
 pub mod renewal;

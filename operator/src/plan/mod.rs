@@ -112,7 +112,8 @@ pub struct Desired {
     /// directly and have no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub agents: agent::Agents,
-    /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first.
+    /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first. In each entry, the
+    /// certificate is followed by its issuers, which only applications may trust.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
     /// The newest gossiped bundle of each agency, to be stored and later observed as [`Observed::bundles`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

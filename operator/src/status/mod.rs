@@ -353,8 +353,8 @@ pub struct StatusFacts {
     /// The SHA-256 fingerprint of a Consortium's current chain (root) certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
-    /// All chain (root) certificates that a Consortium trusts, in PEM. This is output only: trust is never read from a
-    /// status.
+    /// All chain (root) certificates that a Consortium trusts, in PEM, each followed by its issuers. This is output
+    /// only: trust is never read from a status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trusted: Vec<String>,
     /// A Consortium's revocation list, signed by the registrar (the consortium's root CA).

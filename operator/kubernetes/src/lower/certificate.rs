@@ -152,7 +152,12 @@ impl LoweringContext<'_> {
             }
             None => {
                 let trusted = self.desired.trust.get(builder.consortium.as_ref()?)?;
-                Some(bundle(trusted.iter().map(|pem| leaf(pem))))
+                let paths = trusted.iter().map(String::as_str);
+                // Only applications get the authorities above a chain certificate, which also certify strangers.
+                Some(match identity {
+                    Identity::Sdk(_) => bundle(paths),
+                    _ => bundle(paths.map(leaf)),
+                })
             }
         }
     }

@@ -131,12 +131,16 @@ fn own_certificates(
 fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let agencies = ctx.manifests.agencies.iter();
     let agencies = agencies.filter(|(_, agency)| agency.spec.consortium == consortium.name.as_str());
+    // Only the applications' copy has the certificates' issuers.
+    let mut applications = agencies.clone().map(|(name, _)| Identity::Sdk(name.clone()));
+    let issuers = applications.find_map(|holder| ctx.identity(&holder)?.trusted.as_deref());
     let holders = agencies.map(|(name, _)| Identity::AgencyCa(name.clone()));
     let mut holders = holders.chain([chain_ca(consortium, 1)]);
     let text = holders.find_map(|holder| ctx.identity(&holder)?.trusted.as_deref());
     let all = althing_key_files::certificates(text.unwrap_or_default().as_bytes()).unwrap_or_default();
     let all = all.iter().take(inspect::CERTIFICATES_MAX);
     all.filter_map(|der| Certificate::read(&althing_key_files::certificate_pem(der)).ok())
+        .map(|certificate| certificate.with_issuers_from(issuers.unwrap_or_default()))
         .collect()
 }
 
@@ -294,7 +298,7 @@ fn provided(
         return Err(Hold::stalled(Reason::CertificateExpired, text));
     }
     if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
-        Ok(certificate)
+        Ok(certificate.with_issuers_from(pem))
     } else {
         Err(Hold::stalled(
             Reason::CertificateInvalid,

@@ -152,7 +152,7 @@ fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcom
         Certificate::read(pem).map_err(|error| Hold::field(&field, error, "a chain certificate in PEM"))?;
     edition::check_certificate(&field, &certificate.facts, edition)?;
     if certificate.facts.is_ca {
-        Ok(certificate)
+        Ok(certificate.with_issuers_from(pem))
     } else {
         Err(Hold::field(
             &field,

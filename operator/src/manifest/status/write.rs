@@ -12,6 +12,7 @@ use serde_json::Value;
 use crate::governance::Change;
 use crate::name::AgencyName;
 use crate::pki::inspect;
+use crate::pki::issuers::PATH_BYTES_MAX;
 use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
 
 /// The maximum size of a PEM field that the status schemas accept, in bytes.
@@ -46,7 +47,12 @@ impl From<&StatusFacts> for ConsortiumStatus {
             revocations: facts.revocations.clone(),
             unknown_agencies: facts.unknown_agencies.clone(),
             completed_restore: facts.completed_restore.clone(),
-            trusted: facts.trusted.iter().filter_map(|text| pem(Some(text))).collect(),
+            trusted: facts
+                .trusted
+                .iter()
+                .filter(|text| text.len() <= PATH_BYTES_MAX)
+                .cloned()
+                .collect(),
             certificate_not_after: not_after(facts),
             ..Self::default()
         }

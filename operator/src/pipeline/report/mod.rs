@@ -174,7 +174,7 @@ impl StatusContext<'_> {
                 facts.certificate = Some(chain.issuing.pem.clone());
                 facts.fingerprint = Some(chain.issuing.facts.fingerprint.clone());
                 facts.revocations = self.signed.revocations.get(name).cloned();
-                facts.trusted = chain.trusted.iter().map(|trusted| trusted.pem.clone()).collect();
+                facts.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
                 facts.certificate_not_after = end;
             }
             Err(_) => found.push(Self::no_certificate()),
