@@ -201,7 +201,7 @@ impl From<AgentName> for String {
 }
 
 /// The name of one of a consortium's chain keys (root keys). The first key has the consortium's name, such as `trade`.
-/// Later keys append their number, as in `trade.2`.
+/// Later keys append their number, as in `trade.2`. The key in `spec.registrar.secretName` is `trade.provided`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ChainKeyName {
@@ -230,12 +230,26 @@ impl ChainKeyName {
         Self::new(consortium, 1)
     }
 
+    /// Returns the name of the root CA key that a user provides. It stays the same when the key is replaced.
+    pub fn provided(consortium: ConsortiumName) -> Self {
+        Self {
+            text: format!("{consortium}.provided"),
+            consortium,
+            number: 0,
+        }
+    }
+
+    /// Returns whether a user provides the key. Otherwise the operator generates it.
+    pub const fn is_provided(&self) -> bool {
+        self.number == 0
+    }
+
     /// Returns the consortium that the key belongs to.
     pub const fn consortium(&self) -> &ConsortiumName {
         &self.consortium
     }
 
-    /// Returns the root CA key's number, which starts at 1.
+    /// Returns the root CA key's number, which starts at 1 for managed keys and is 0 for a provided key.
     pub const fn number(&self) -> u16 {
         self.number
     }
@@ -265,6 +279,9 @@ impl TryFrom<String> for ChainKeyName {
         let Some((consortium, number)) = text.split_once('.') else {
             return ConsortiumName::new(text).map(Self::first);
         };
+        if number == "provided" {
+            return ConsortiumName::new(consortium).map(Self::provided);
+        }
         // Accept only the canonical spelling, because `trade.02` would be a different file name.
         let read = number
             .parse()

@@ -7,6 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::template::Template;
 
+/// The message that refuses a direct switch between `spec.registrar.managed` and `spec.registrar.secretName`.
+pub const REGISTRAR_MOVE_STEPS: &str = "spec.registrar: the chain key moves between managed and secretName by a rollover. \
+    First give both fields, then wait until the Consortium is InSync, then remove the old field (docs/operations/rotate.md)";
+
 /// The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
@@ -35,8 +39,8 @@ use super::template::Template;
 #[x_kube(
     validation = Rule::new("self.chainId == oldSelf.chainId").message("spec.chainId is immutable: it is part of every genesis"),
     validation = Rule::new("self.cryptography == oldSelf.cryptography").message("spec.cryptography is immutable: every key and hash depends on it"),
-    validation = Rule::new("!has(self.registrar) || !has(oldSelf.registrar) || has(self.registrar.managed) == has(oldSelf.registrar.managed)")
-        .message("spec.registrar: the chain key cannot move between managed and secretName"),
+    validation = Rule::new("!has(self.registrar) || !has(oldSelf.registrar) || (has(self.registrar.managed) && has(oldSelf.registrar.managed)) || (has(self.registrar.secretName) && has(oldSelf.registrar.secretName))")
+        .message(REGISTRAR_MOVE_STEPS),
     validation = Rule::new("!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())")
         .message("spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"),
     validation = Rule::new("!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)")
@@ -102,11 +106,11 @@ pub enum Cryptography {
 /// The settings of the consortium's root CA (the registrar): where its key comes from, and which agencies it issues
 /// certificates to.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
-#[x_kube(cel, validation = Rule::new("has(self.managed) != has(self.secretName)").message("exactly one of managed and secretName must be given"))]
+#[x_kube(cel, validation = Rule::new("has(self.managed) || has(self.secretName)").message("at least one of managed and secretName must be given"))]
 #[serde(rename_all = "camelCase")]
 pub struct Registrar {
-    /// Makes the operator generate the key and certificate of the consortium's root CA. Mutually exclusive with
-    /// `secretName`.
+    /// Makes the operator generate the key and certificate of the consortium's root CA. To move to your own key, add
+    /// `secretName`, whose key signs once every node trusts it, and then remove this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<ManagedRegistrar>,
     /// The name of a Secret in this namespace with your own key and certificate for the consortium's root CA, as

@@ -33,7 +33,7 @@ pub use bridge::{
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{
     Admission, CompletedRestore, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar,
-    Registrar, Revocations, Trust,
+    REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
 pub use genesis_account::GenesisAccount;
 pub use group::{

@@ -45,11 +45,11 @@ fn the_cryptography_is_immutable() {
 }
 
 #[test]
-fn the_registrar_is_managed_or_bought_and_never_both() {
+fn the_registrar_is_managed_or_bought_or_both() {
     let both = with(&example(), &[("/spec/registrar/secretName", json!("bought"))]);
-    refused(both.validate_cel(), "exactly one of managed and secretName");
+    both.validate_cel().unwrap();
     let none = with(&example(), &[("/spec/registrar/managed", json!(null))]);
-    refused(none.validate_cel(), "exactly one of managed and secretName");
+    refused(none.validate_cel(), "at least one of managed and secretName");
     bought().validate_cel().unwrap();
 }
 
@@ -64,11 +64,13 @@ fn bought() -> Consortium {
 }
 
 #[test]
-fn the_chain_key_does_not_move() {
-    refused(
-        bought().validate_cel_update(&example()),
-        "cannot move between managed and secretName",
-    );
+fn the_chain_key_moves_only_through_both_sources() {
+    let both = with(&example(), &[("/spec/registrar/secretName", json!("bought"))]);
+    for (from, to) in [(example(), bought()), (bought(), example())] {
+        refused(to.validate_cel_update(&from), "First give both fields");
+        both.validate_cel_update(&from).unwrap();
+        to.validate_cel_update(&both).unwrap();
+    }
     let other = with(&bought(), &[("/spec/registrar/secretName", json!("other"))]);
     // Another Secret rolls the chain certificate over.
     other.validate_cel_update(&bought()).unwrap();

@@ -48,7 +48,15 @@ async fn keys_are_taken_in_any_form_and_under_a_passphrase() {
     };
     let keystores = repository().join("node/key-files/tests/testdata");
     std::os::unix::fs::symlink(keystores, desk.folder().join("keystores")).unwrap();
-    run(r#"pair; secret bank-governance "key.pem: $(base64 -w0 keystores/pbkdf2.json)"; althing up -f all"#).await;
+    // The consortium starts with a managed key, and moves to the Secret.
+    let said = run(
+        r#"pair; secret bank-governance "key.pem: $(base64 -w0 keystores/pbkdf2.json)"
+        up() { sed -i "s/registrar: .*/registrar: {$1}}}/" all/all.yaml; althing up -f all; }
+        up 'managed: {}'; up 'secretName: chain' || true
+        up 'managed: {}, secretName: chain'; up 'secretName: chain'"#,
+    )
+    .await;
+    assert!(said.contains("first give both fields"), "{said}");
     assert!(run("althing console getCurrentAccount").await.contains(ACCOUNT));
 
     let console = "althing console --pem keystores/scrypt.json getCurrentAccount || true";

@@ -253,9 +253,10 @@ fn chain_key_suffix(key: &ChainKeyName) -> String {
 }
 
 /// Returns the name of the Secret with an identity's certificate, or `None` for governance and bridge accounts, which
-/// have no certificate.
+/// have no certificate, and for a provided root CA key, whose certificate is in the user's Secret.
 pub fn certificate_secret(identity: &Identity) -> Option<String> {
     match identity {
+        Identity::ChainCa(key) if key.is_provided() => None,
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
         Identity::AgencyCa(name) => Some(format!("{name}-ca")),
         Identity::Governance(_) | Identity::Agent(_) => None,

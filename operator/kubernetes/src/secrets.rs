@@ -92,7 +92,10 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
             recorded: None,
         });
         let keys = consortium::known_chain_keys(name, registrar).into_iter().map(own);
-        keys.map(move |(identity, managed)| (identity, provided.clone().unwrap_or(managed)))
+        keys.map(move |(identity, managed)| {
+            let is_provided = matches!(&identity, Identity::ChainCa(key) if key.is_provided());
+            (identity, provided.clone().filter(|_| is_provided).unwrap_or(managed))
+        })
     });
     let agencies = manifests
         .agencies

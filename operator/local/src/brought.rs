@@ -54,7 +54,7 @@ fn key_secrets(manifests: &NamespaceManifests) -> Vec<(Identity, String)> {
     let mut key_secrets = vec![];
     for (name, consortium) in &manifests.consortiums {
         let secret = consortium.spec.registrar.as_ref().and_then(|it| it.secret_name.clone());
-        key_secrets.extend(secret.map(|secret| (Identity::first_chain_ca(name.clone()), secret)));
+        key_secrets.extend(secret.map(|secret| (Identity::provided_chain_ca(name.clone()), secret)));
     }
     for (name, _) in manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none()) {
         key_secrets.push((Identity::AgencyCa(name.clone()), format!("{name}-ca-key")));

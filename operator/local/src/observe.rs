@@ -71,7 +71,7 @@ fn add_trusted(identities: &mut BTreeMap<Identity, ObservedIdentity>, statuses: 
             match identity {
                 Identity::ChainCa(key) if status.object == ObjectRef::Consortium(key.consortium().clone()) => {
                     let certificates = paths.iter().filter_map(|pem| Certificate::read(pem).ok());
-                    found.is_tls_pair = key.number() == 1;
+                    found.is_tls_pair = key.is_provided();
                     found.trusted = Some(certificates.map(|it| it.pem + "\n").collect());
                 }
                 Identity::Sdk(_) => found

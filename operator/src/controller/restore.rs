@@ -37,7 +37,7 @@ pub(crate) fn is_awaited(ctx: &Context<'_>) -> bool {
         Identity::ChainCa(key) => {
             let consortium = ctx.manifests.consortiums.get(key.consortium());
             let registrar = consortium.and_then(|it| it.spec.registrar.as_ref());
-            registrar.is_some_and(|it| it.managed.is_some())
+            !key.is_provided() && registrar.is_some_and(|it| it.managed.is_some())
         }
         _ => false,
     };

@@ -125,8 +125,12 @@ impl IdentityKind {
 }
 
 impl Identity {
-    /// Returns the identity of a consortium's first root CA key. A root CA key that the user provides always has this
-    /// identity, even after it is replaced.
+    /// Returns the identity of the root CA key in a consortium's `spec.registrar.secretName`.
+    pub fn provided_chain_ca(consortium: ConsortiumName) -> Self {
+        Self::ChainCa(ChainKeyName::provided(consortium))
+    }
+
+    /// Returns the identity of a consortium's first managed root CA key.
     pub fn first_chain_ca(consortium: ConsortiumName) -> Self {
         Self::ChainCa(ChainKeyName::first(consortium))
     }

@@ -263,7 +263,8 @@ fn a_chain_key_bought_in_the_other_edition_is_refused_by_file() {
     let mut fixture = Fixture::new(Cryptography::Sm);
     let chain = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
     let found = standard.observed.identities[&chain].clone();
-    fixture.observed.identities.insert(chain, found);
+    let provided = Identity::provided_chain_ca(ConsortiumName::new("trade").unwrap());
+    fixture.observed.identities.insert(provided, found);
     let ctx = Context {
         manifests: &fixture.manifests,
         observed: &fixture.observed,
@@ -271,8 +272,9 @@ fn a_chain_key_bought_in_the_other_edition_is_refused_by_file() {
         now: now(),
     };
     let bought = ValidatedConsortium {
-        registrar: Some(consortium::RegistrarMode::Provided {
-            secret_name: "bought".into(),
+        registrar: Some(consortium::KeySources {
+            managed: None,
+            secret_name: Some("bought".into()),
         }),
         ..fixture.valid()
     };

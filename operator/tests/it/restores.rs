@@ -124,7 +124,10 @@ fn pair_that_is_issued_before_the_restore_is_not_used() {
     let mut edge = MemoryEdge::default();
     let identities = lost.observed.identities.into_iter();
     edge.observed.identities = identities
-        .filter(|(it, _)| matches!(it, Identity::ChainCa(_)))
+        .filter_map(|(it, pair)| match it {
+            Identity::ChainCa(key) => Some((Identity::provided_chain_ca(key.consortium().clone()), pair)),
+            _ => None,
+        })
         .collect();
     let plan = edge.plan(&all, "trade", now());
     assert!(plan.is_at_rest(), "{:?}", plan.steps);

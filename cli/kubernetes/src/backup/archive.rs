@@ -315,7 +315,7 @@ fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
     let Identity::ChainCa(key) = identity else { return false };
     let consortium = manifests.consortiums.get(key.consortium());
     let managed = consortium.and_then(|it| it.spec.registrar.as_ref()?.managed.as_ref());
-    managed.is_some_and(|managed| !managed.keys.contains(&i64::from(key.number())))
+    !key.is_provided() && managed.is_some_and(|managed| !managed.keys.contains(&i64::from(key.number())))
 }
 
 #[cfg(test)]

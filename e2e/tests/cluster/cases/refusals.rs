@@ -29,9 +29,9 @@ fn refused() -> Vec<(&'static str, String, &'static str)> {
             supported,
         ),
         (
-            "a key that is made and bought",
-            consortium("chainId: 1, cryptography: Standard, registrar: {managed: {}, secretName: bought}"),
-            "exactly one of managed and secretName",
+            "a registrar without a key",
+            consortium("chainId: 1, cryptography: Standard, registrar: {}"),
+            "at least one of managed and secretName",
         ),
         (
             "neither a key nor trust",

@@ -298,7 +298,7 @@ pub(crate) async fn a_genesis_that_differs_from_its_pin_starts_nothing(case: Cas
 /// Invalid manifests, each with the text expected in the API server's error.
 fn refused() -> Vec<(String, &'static str)> {
     let external = |more: &str| format!("{{agency: agency-b, external: {{address: \"b.example:30300\"}}{more}}}");
-    let registrar = "{chainId: 7, registrar: {managed: {}, secretName: bought}}";
+    let registrar = "{chainId: 7, registrar: {}}";
     let aura = ", consensus: {type: Aura}";
     vec![
         (
@@ -311,7 +311,7 @@ fn refused() -> Vec<(String, &'static str)> {
         ),
         (
             document("Consortium", "other", registrar),
-            "exactly one of managed and secretName",
+            "at least one of managed and secretName",
         ),
         (
             document("Consortium", "trade", "{chainId: 20261, registrar: {managed: {}}}"),

@@ -72,10 +72,6 @@ impl LoweringContext<'_> {
     pub fn certificate(&self, identity: &Identity, certificate: Option<&str>, request: Option<&str>) -> Option<Child> {
         let name = names::certificate_secret(identity)?;
         let builder = self.builder(&names::owner_of(identity))?;
-        if let Identity::ChainCa(key) = identity {
-            let object = self.manifests.consortiums.get(key.consortium())?;
-            object.spec.registrar.as_ref()?.managed.as_ref()?;
-        }
         let mut data = BTreeMap::new();
         if let Some(certificate) = certificate {
             data.insert(names::certificate_file(identity), self.chain(identity, certificate));

@@ -8,5 +8,6 @@ pub mod validate;
 
 pub use plan::{ChainFacts, plan};
 pub use validate::{
-    RegistrarMode, RevocationList, ValidatedConsortium, chain_keys, known_chain_keys, revocations_message, validate,
+    KeySources, ManagedKeys, RevocationList, ValidatedConsortium, chain_keys, known_chain_keys, revocations_message,
+    validate,
 };

@@ -1,14 +1,15 @@
 //! Plans a consortium's root certificate authority: the chain keys and the chain certificates.
 //!
 //! In the registrar's namespace, the operator either generates each key once or takes a key pair from a user's Secret.
-//! Other namespaces have only the certificates in `spec.trust`.
+//! It does both while the consortium moves from one source to the other. Other namespaces have only
+//! the certificates in `spec.trust`.
 
-use althing_crds::v1alpha1::ConsortiumSpec;
+use althing_crds::v1alpha1::{ConsortiumSpec, REGISTRAR_MOVE_STEPS};
 use althing_types::NodeId;
 use jiff::SignedDuration;
 
-use super::rollover::rollover;
-use super::{RegistrarMode, ValidatedConsortium};
+use super::rollover::{dependants, is_among, rollover};
+use super::{ManagedKeys, ValidatedConsortium};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition, restore};
@@ -34,8 +35,8 @@ pub struct ChainFacts {
     /// A description of the nodes that do not yet trust all root CA certificates. It is set only during a rollover, and
     /// only outside the namespace that runs the root CA.
     pub untrusting: Option<String>,
-    /// The reason why the root CA key is unusable, if it is. This stops only the issuing of agency certificates (ADR
-    /// 0092).
+    /// The reason why the root CA key is unusable, if it is. This stops at most the issuing of agency certificates
+    /// (ADR 0092).
     pub held: Option<Hold>,
 }
 
@@ -54,26 +55,33 @@ pub fn plan(
     super::chain_id::check(ctx, &consortium)?;
     let mut waiting = vec![];
     let mut own = vec![];
+    let mut fault_of_pair = None;
     for (identity, certificate) in own_certificates(ctx, &consortium, keys, certificates) {
         match certificate {
             Ok(certificate) => own.push((identity, certificate)),
+            Err(hold) if identity == Identity::provided_chain_ca(consortium.name.clone()) => fault_of_pair = Some(hold),
             // The available certificates stay usable without this one.
             Err(hold) => waiting.push(hold),
         }
     }
     let mut current: Vec<Certificate> = own.iter().map(|(_, certificate)| certificate.clone()).collect();
-    let held = (own.is_empty() && !waiting.is_empty()).then(|| waiting.remove(0));
+    let held = fault_of_pair.or_else(|| (own.is_empty() && !waiting.is_empty()).then(|| waiting.remove(0)));
     let former = match held {
         Some(_) => handed_out(ctx, &consortium),
         None => former(ctx, &consortium),
     };
     if let Some(hold) = &held {
-        let last = former.first().filter(|_| is_fault_of_secret(ctx, &consortium, hold));
-        current.push(last.ok_or_else(|| hold.clone())?.clone());
+        if own.is_empty() && (former.is_empty() || !is_fault_of_secret(ctx, &consortium, hold)) {
+            return Err(hold.clone());
+        }
+        // The last issuer stays, so that a faulty Secret does not start a rollover back to a managed key.
+        let last = former.first().filter(|last| !is_among(&current, last));
+        current.extend(last.cloned());
         waiting.push(hold.clone());
     }
+    check_move(ctx, &consortium, &current)?;
     // A Secret that was overwritten no longer has the certificate that `spec.trust.issuing` names.
-    if matches!(consortium.registrar, Some(RegistrarMode::Provided { .. })) {
+    if consortium.secret_name().is_some() {
         let is_pinned = |it: &&Certificate| consortium.issuing.as_ref() == Some(&it.facts.fingerprint);
         current.extend(former.iter().find(is_pinned).cloned());
     }
@@ -97,7 +105,7 @@ pub fn plan(
     })
 }
 
-/// Returns each root CA key that `spec.registrar` names, in the spec's order, with its certificate or the reason why it
+/// Returns each root CA key that `spec.registrar` names, from oldest to newest, with its certificate or the reason why it
 /// has none. Plans the creation of missing managed keys and certificates.
 fn own_certificates(
     ctx: &Context<'_>,
@@ -105,25 +113,20 @@ fn own_certificates(
     keys: &mut Vec<KeyOrder>,
     certificates: &mut Vec<CertificateOrder>,
 ) -> Vec<(Identity, Outcome<Certificate>)> {
-    match &consortium.registrar {
-        None => vec![],
-        Some(RegistrarMode::Managed {
-            validity,
-            keys: numbers,
-        }) => {
-            let identities = numbers.iter().map(|number| chain_ca(consortium, *number));
-            let made = identities.map(|identity| {
-                let certificate = managed(ctx, consortium, &identity, *validity, keys, certificates);
-                (identity, certificate)
-            });
-            made.collect()
-        }
-        Some(RegistrarMode::Provided { secret_name }) => {
-            let identity = chain_ca(consortium, 1);
-            let certificate = provided(ctx, consortium, &identity, secret_name);
-            vec![(identity, certificate)]
+    let mut all = vec![];
+    if let Some(settings) = consortium.managed() {
+        for number in &settings.keys {
+            let identity = chain_ca(consortium, *number);
+            let certificate = managed(ctx, consortium, &identity, settings.validity, keys, certificates);
+            all.push((identity, certificate));
         }
     }
+    if let Some(secret_name) = consortium.secret_name() {
+        let identity = Identity::provided_chain_ca(consortium.name.clone());
+        let certificate = provided(ctx, consortium, &identity, secret_name);
+        all.push((identity, certificate));
+    }
+    all
 }
 
 /// Returns the root CA certificates that were last stored as trusted, with the issuing one first. They are read from
@@ -135,7 +138,10 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
     let mut applications = agencies.clone().map(|(name, _)| Identity::Sdk(name.clone()));
     let issuers = applications.find_map(|holder| ctx.identity(&holder)?.trusted.as_deref());
     let holders = agencies.map(|(name, _)| Identity::AgencyCa(name.clone()));
-    let mut holders = holders.chain([chain_ca(consortium, 1)]);
+    let mut holders = holders.chain([
+        chain_ca(consortium, 1),
+        Identity::provided_chain_ca(consortium.name.clone()),
+    ]);
     let text = holders.find_map(|holder| ctx.identity(&holder)?.trusted.as_deref());
     let all = althing_key_files::certificates(text.unwrap_or_default().as_bytes()).unwrap_or_default();
     let all = all.iter().take(inspect::CERTIFICATES_MAX);
@@ -149,16 +155,52 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
 /// still applies (ADR 0032).
 fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, hold: &Hold) -> bool {
     let place = |spec: &ConsortiumSpec| spec.registrar.clone().map(|it| (it.managed, it.secret_name));
-    let accepted = ctx
-        .observed
-        .accepted
-        .get(&ObjectRef::Consortium(consortium.name.clone()));
-    let accepted = accepted.and_then(|text| read_spec::<ConsortiumSpec>("Consortium", text));
     let written = ctx.manifests.consortiums.get(&consortium.name);
     !matches!(hold, Hold::Pending(obstacle) if obstacle.reason == Reason::Progressing)
-        && accepted
+        && accepted_spec(ctx, consortium)
             .zip(written)
             .is_some_and(|(accepted, written)| place(&accepted) == place(&written.spec))
+}
+
+fn accepted_spec(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Option<ConsortiumSpec> {
+    let object = ObjectRef::Consortium(consortium.name.clone());
+    read_spec::<ConsortiumSpec>("Consortium", ctx.observed.accepted.get(&object)?)
+}
+
+/// Refuses an edit that replaces `managed` by `secretName` in one step, or that removes `secretName` while nodes depend
+/// on its certificate. `own` has the certificates of the keys in the edited spec.
+///
+/// A refusal puts the accepted spec in force, and anyone who may write a ConfigMap can forge that. The stored
+/// certificates must therefore confirm the edit. On Kubernetes, the API server already refuses the first kind.
+fn check_move(ctx: &Context<'_>, consortium: &ValidatedConsortium, own: &[Certificate]) -> Outcome<()> {
+    let Some(before) = accepted_spec(ctx, consortium).and_then(|spec| spec.registrar) else {
+        return Ok(());
+    };
+    let provided = Identity::provided_chain_ca(consortium.name.clone());
+    let is_managed = |it: &Certificate| is_among(&chain_certificates(ctx, consortium, &provided), it);
+    match (before.secret_name, consortium.managed(), consortium.secret_name()) {
+        (None, None, Some(_)) => {
+            let trusted = handed_out(ctx, consortium);
+            if trusted.first().is_some_and(is_managed) && !own.iter().any(|it| is_among(&trusted, it)) {
+                return Err(Hold::stalled(Reason::InvalidSpec, REGISTRAR_MOVE_STEPS.to_owned()));
+            }
+        }
+        (Some(_), Some(_), None) => {
+            let wanted = [own, consortium.trusted.as_slice()].concat();
+            let trusted = handed_out(ctx, consortium);
+            if trusted.iter().any(|it| !is_managed(it) && !is_among(&wanted, it))
+                && let Some(dependants) = dependants(ctx, consortium, &wanted)
+            {
+                let text = format!(
+                    "spec.registrar.secretName stays in force while nodes may depend on its certificate: {dependants}. To move to a \
+                     managed key, first give both fields, and set spec.trust.issuing to the fingerprint of the managed certificate"
+                );
+                return Err(Hold::stalled(Reason::RolloverWaits, text));
+            }
+        }
+        _ => {}
+    }
+    Ok(())
 }
 
 fn chain_ca(consortium: &ValidatedConsortium, number: u16) -> Identity {
@@ -194,11 +236,11 @@ fn managed(
 /// Returns the earlier root CA certificates that nodes may still depend on: those of managed keys that were removed
 /// from the spec, or those that were last trusted if a user provides the key.
 fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
-    let Some(RegistrarMode::Managed { keys, .. }) = &consortium.registrar else {
-        return match consortium.registrar {
-            Some(_) => handed_out(ctx, consortium),
-            None => vec![],
-        };
+    if consortium.secret_name().is_some() {
+        return handed_out(ctx, consortium);
+    }
+    let Some(ManagedKeys { keys, .. }) = consortium.managed() else {
+        return vec![];
     };
     let older = 1..keys.last().copied().unwrap_or(1);
     let older = older.filter(|number| !keys.contains(number));

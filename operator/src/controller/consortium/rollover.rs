@@ -9,6 +9,9 @@
 //! keys [2]        Certificate 1 is dropped once no node presents a certificate issued under it.
 //! ```
 //!
+//! A key in `spec.registrar.secretName` counts as the newest. A move to it has the same three stages: `managed`, both
+//! fields, and `secretName` alone.
+//!
 //! Local nodes report the certificates that they and their peers trust and present. For a node without a local peer,
 //! its agency's bundle is used. A missing report blocks a step unless `spec.trust.waivers` has an unexpired waiver for
 //! the agency. Only the last signing certificate is read from a status, so write access to a status can delay a step
@@ -81,6 +84,16 @@ pub(super) fn rollover(
     })
 }
 
+/// Describes the agencies and nodes that may still depend on a root CA certificate other than `wanted`, if there are any.
+pub(super) fn dependants(
+    ctx: &Context<'_>,
+    consortium: &ValidatedConsortium,
+    wanted: &[Certificate],
+) -> Option<String> {
+    let found = Members::of(ctx, consortium, wanted).not_migrated(wanted);
+    (!found.is_empty()).then(|| listed(&found))
+}
+
 /// Returns the root CA certificate that should issue once the rollover is complete: the one that `spec.trust.issuing`
 /// names, otherwise the registrar's newest, otherwise the only trusted one.
 fn desired_issuer(
@@ -124,7 +137,8 @@ fn has_same_key(one: &Certificate, other: &Certificate) -> bool {
     one.facts.public_key == other.facts.public_key && one.facts.common_name == other.facts.common_name
 }
 
-fn is_among(all: &[Certificate], certificate: &Certificate) -> bool {
+/// Returns whether `all` contains `certificate` or a renewal of it.
+pub(super) fn is_among(all: &[Certificate], certificate: &Certificate) -> bool {
     all.iter().any(|known| has_same_key(known, certificate))
 }
 

@@ -30,7 +30,7 @@ pub struct ValidatedConsortium {
     /// The set of algorithms (standard or SM) for the consortium's keys, certificates and hashes.
     pub cryptography: Cryptography,
     /// How the chain key (root key) is managed, or `None` if it is in another namespace.
-    pub registrar: Option<RegistrarMode>,
+    pub registrar: Option<KeySources>,
     /// The external agencies to which the registrar (the consortium's root CA) issues certificates, each with the
     /// fingerprint of its approved signing request.
     pub admitted: BTreeMap<AgencyName, String>,
@@ -46,22 +46,34 @@ pub struct ValidatedConsortium {
     pub revokes_by_force: bool,
 }
 
-/// How the root CA key is managed.
+/// Where the root CA keys come from. At least one source is set, and both are during a move from one to the other.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RegistrarMode {
-    /// The operator generates each root CA key once, and issues its certificate.
-    Managed {
-        /// The lifetime of each root CA certificate.
-        validity: SignedDuration,
-        /// The numbers that identify the root CA keys, in ascending order. Adding a number starts a rollover to a new
-        /// key.
-        keys: Vec<u16>,
-    },
-    /// The user provides the root CA key and its certificate in a Secret.
-    Provided {
-        /// The name of the Secret with the root CA key (`tls.key`) and its certificate (`tls.crt`).
-        secret_name: String,
-    },
+pub struct KeySources {
+    pub managed: Option<ManagedKeys>,
+    /// The name of a user's Secret with a root CA key (`tls.key`) and its certificate (`tls.crt`). This key counts as
+    /// newer than all managed keys.
+    pub secret_name: Option<String>,
+}
+
+/// The root CA keys that the operator generates once, and whose certificates it issues.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ManagedKeys {
+    /// The lifetime of each root CA certificate.
+    pub validity: SignedDuration,
+    /// The numbers that identify the keys, in ascending order. Adding a number starts a rollover to a new key.
+    pub keys: Vec<u16>,
+}
+
+impl ValidatedConsortium {
+    /// Returns the root CA keys that the operator generates in this namespace, if any.
+    pub fn managed(&self) -> Option<&ManagedKeys> {
+        self.registrar.as_ref()?.managed.as_ref()
+    }
+
+    /// Returns the name of the Secret in which a user provides a root CA key, if any.
+    pub fn secret_name(&self) -> Option<&str> {
+        self.registrar.as_ref()?.secret_name.as_deref()
+    }
 }
 
 /// The identities and certificates that are no longer trusted.
@@ -109,7 +121,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
             "the fingerprint of the certificate that signs now, because several are trusted",
         ));
     }
-    let registrar = spec.registrar.as_ref().map(registrar_mode).transpose()?;
+    let registrar = spec.registrar.as_ref().map(|it| key_sources(name, it)).transpose()?;
     let revocations = match &spec.revocations {
         Some(list) => revocation_list(list, registrar.is_some(), &trusted)?,
         None => RevocationList::default(),
@@ -172,59 +184,69 @@ fn key_numbers(managed: &ManagedRegistrar) -> Vec<u16> {
 /// Returns the identities of the root CA keys that `spec.registrar` currently names. The list is empty outside the
 /// namespace that runs the root CA.
 pub fn chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<Identity> {
-    let key = |number| Identity::ChainCa(ChainKeyName::new(name.clone(), number));
-    match registrar {
-        None => vec![],
-        Some(Registrar {
-            managed: Some(managed), ..
-        }) => key_numbers(managed).into_iter().map(key).collect(),
-        Some(_) => vec![key(1)],
-    }
+    let managed = registrar.and_then(|it| it.managed.as_ref());
+    identities(name, registrar, managed.into_iter().flat_map(key_numbers))
 }
 
-/// Returns the identities of all root CA keys from number 1 to the newest in `spec.registrar`. Keys that were removed
+/// Returns the identities of [`chain_keys`], and those of all managed keys with lower numbers. Keys that were removed
 /// from the spec are included, because they are never deleted and their certificates may still be trusted.
 pub fn known_chain_keys(name: &ConsortiumName, registrar: Option<&Registrar>) -> Vec<Identity> {
-    let newest = chain_keys(name, registrar).pop();
-    let newest = newest.and_then(|identity| match identity {
-        Identity::ChainCa(key) => Some(key.number()),
-        _ => None,
-    });
-    let numbers = 1..=newest.unwrap_or(0);
-    numbers
-        .map(|number| Identity::ChainCa(ChainKeyName::new(name.clone(), number)))
+    let newest = registrar.and_then(|it| key_numbers(it.managed.as_ref()?).pop());
+    identities(name, registrar, 1..=newest.unwrap_or(0))
+}
+
+/// Returns the identities of the managed keys with these numbers, and that of the provided key if there is one.
+fn identities(
+    name: &ConsortiumName,
+    registrar: Option<&Registrar>,
+    numbers: impl Iterator<Item = u16>,
+) -> Vec<Identity> {
+    let managed = numbers.map(|number| Identity::ChainCa(ChainKeyName::new(name.clone(), number)));
+    let has_secret = registrar.is_some_and(|it| it.secret_name.is_some());
+    managed
+        .chain(has_secret.then(|| Identity::provided_chain_ca(name.clone())))
         .collect()
 }
 
-fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
+fn key_sources(name: &ConsortiumName, registrar: &Registrar) -> Outcome<KeySources> {
+    let is_reserved = |secret: &str| {
+        let stem = secret.split_once('.').map_or(secret, |(stem, _)| stem);
+        matches!(stem.strip_prefix(name.as_str()), Some("-chain" | "-chain-key"))
+    };
     match (&registrar.managed, &registrar.secret_name) {
-        (Some(managed), None) => {
-            let validity = duration::parse(
-                "spec.registrar.managed.validity",
-                &managed.validity,
-                VALIDITY.0,
-                VALIDITY.1,
-            )?;
-            let keys = key_numbers(managed);
-            if keys.is_empty() || !keys.is_sorted_by(|one, next| one < next) {
-                Err(Hold::field(
-                    "spec.registrar.managed.keys",
-                    format!("{:?}", managed.keys),
-                    "numbers from 1 to 999, ascending, each once",
-                ))
-            } else {
-                Ok(RegistrarMode::Managed { validity, keys })
-            }
-        }
-        (None, Some(secret_name)) => Ok(RegistrarMode::Provided {
+        (None, None) => Err(Hold::field(
+            "spec.registrar",
+            "neither managed nor secretName",
+            "at least one of them",
+        )),
+        (Some(_), Some(secret)) if is_reserved(secret) => Err(Hold::field(
+            "spec.registrar.secretName",
+            secret,
+            "another name, because this one is reserved for the managed keys and their certificates",
+        )),
+        (managed, secret_name) => Ok(KeySources {
+            managed: managed.as_ref().map(managed_keys).transpose()?,
             secret_name: secret_name.clone(),
         }),
-        _ => Err(Hold::field(
-            "spec.registrar",
-            "both or none of managed and secretName",
-            "exactly one of them",
-        )),
     }
+}
+
+fn managed_keys(managed: &ManagedRegistrar) -> Outcome<ManagedKeys> {
+    let validity = duration::parse(
+        "spec.registrar.managed.validity",
+        &managed.validity,
+        VALIDITY.0,
+        VALIDITY.1,
+    )?;
+    let keys = key_numbers(managed);
+    if keys.is_empty() || !keys.is_sorted_by(|one, next| one < next) {
+        return Err(Hold::field(
+            "spec.registrar.managed.keys",
+            format!("{:?}", managed.keys),
+            "numbers from 1 to 999, ascending, each once",
+        ));
+    }
+    Ok(ManagedKeys { validity, keys })
 }
 
 /// Parses a revocation list and verifies that one of the `trusted` root CA keys has signed it. No signature is needed

@@ -18,7 +18,7 @@ use jiff::Timestamp;
 
 use crate::controller::agency::AgencyFacts;
 use crate::controller::certificate::Certificate;
-use crate::controller::consortium::{ChainFacts, RegistrarMode, RevocationList};
+use crate::controller::consortium::{ChainFacts, RevocationList};
 use crate::controller::{Context, Hold, Outcome, progress, restore};
 use crate::governance::VotePlan;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
@@ -192,7 +192,7 @@ impl StatusContext<'_> {
     /// Builds a Consortium's `RenewalNeeded` condition. It is true if the root CA certificate is due for renewal and
     /// this operator does not manage it. Every certificate under it becomes invalid when it expires.
     fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
-        let is_managed = matches!(chain.consortium.registrar, Some(RegistrarMode::Managed { .. }));
+        let is_managed = chain.consortium.managed().is_some() && chain.consortium.secret_name().is_none();
         let facts = &chain.issuing.facts;
         if is_managed || !renewal::is_due(facts, self.ctx.now) {
             return ConditionUpdate::new(

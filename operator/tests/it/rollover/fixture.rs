@@ -163,6 +163,15 @@ impl Fixture {
         self.spec(|spec| spec.registrar.as_mut().unwrap().managed.as_mut().unwrap().keys = keys.to_vec());
     }
 
+    /// Puts a copy of the first managed key and its certificate into the user's Secret.
+    pub(super) fn provide_first_pair(&mut self) {
+        let pair = self.edge.observed.identities[&chain_key(1)].clone();
+        let pem = self.edge.keys[&chain_key(1)].to_pem();
+        let key = PrivateKey::read(provided_key().purpose(), pem.as_bytes(), None).unwrap();
+        self.edge.observed.identities.insert(provided_key(), pair);
+        self.edge.keys.insert(provided_key(), key);
+    }
+
     pub(super) fn spec(&mut self, change: impl FnOnce(&mut althing_crds::v1alpha1::ConsortiumSpec)) {
         self.all = changed(&self.all, "trade", |namespace| {
             change(&mut namespace.consortiums.values_mut().next().unwrap().spec);
@@ -277,6 +286,10 @@ pub(super) fn e_id() -> NodeId {
 
 pub(super) fn chain_key(number: u16) -> Identity {
     Identity::ChainCa(ChainKeyName::new(ConsortiumName::new("trade").unwrap(), number))
+}
+
+pub(super) fn provided_key() -> Identity {
+    Identity::provided_chain_ca(ConsortiumName::new("trade").unwrap())
 }
 
 pub(super) fn consortium(plan: &NamespacePlan) -> &althing_operator::status::ObjectStatus {

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use crate::support::{cases, changed, now};
-use fixture::{Fixture, chain_key, consortium, fingerprint, signs, waits_for};
+use fixture::{Fixture, chain_key, consortium, fingerprint, provided_key, signs, waits_for};
 
 #[test]
 fn a_chain_key_rolls_over_in_two_changes() {
@@ -252,6 +252,7 @@ fn chain_certificate_renewal_keeps_key_and_does_not_wait() {
 #[test]
 fn renewal_is_needed_when_a_bought_certificate_nears_its_end() {
     let mut fixture = Fixture::new();
+    fixture.provide_first_pair();
     fixture.spec(|spec| {
         let registrar = spec.registrar.as_mut().unwrap();
         (registrar.managed, registrar.secret_name) = (None, Some("bought".to_owned()));
@@ -280,11 +281,12 @@ fn bought_chain_key_is_replaced_when_all_trust_new_certificate() {
     let new = fixture.chain(2);
     let next = fixture.edge.observed.identities.remove(&chain_key(2)).unwrap();
     let next_key = fixture.edge.keys.remove(&chain_key(2)).unwrap();
+    fixture.provide_first_pair();
     bought(&mut fixture, "bought-2026", None);
     assert_eq!(waits_for(&fixture.settle()), None);
     // The Secret changes, and the spec does not list the old certificate, which all nodes still use.
-    let first = fixture.edge.observed.identities.insert(chain_key(1), next).unwrap();
-    let first_key = fixture.edge.keys.insert(chain_key(1), next_key).unwrap();
+    let first = fixture.edge.observed.identities.insert(provided_key(), next).unwrap();
+    let first_key = fixture.edge.keys.insert(provided_key(), next_key).unwrap();
     bought(&mut fixture, "bought-2036", None);
     let plan = fixture.converge();
     let ready = consortium(&plan).condition(ConditionType::Ready).unwrap();

@@ -8,7 +8,7 @@ use althing_operator::status::ConditionType;
 use jiff::SignedDuration;
 use serde_json::json;
 
-use super::fixture::{Fixture, chain_key, consortium, fingerprint, signs, waits_for};
+use super::fixture::{Fixture, consortium, fingerprint, provided_key, signs, waits_for};
 use crate::support::{changed, edition, identity_file, node, now};
 
 fn agency_a() -> Identity {
@@ -23,12 +23,26 @@ fn not_ready(plan: &NamespacePlan) -> Vec<String> {
 impl Fixture {
     fn with_provided_pair() -> Self {
         let mut fixture = Self::new();
+        fixture.provide_first_pair();
         fixture.spec(|spec| {
             let registrar = spec.registrar.as_mut().unwrap();
             (registrar.managed, registrar.secret_name) = (None, Some("issued".to_owned()));
         });
         fixture.step();
         fixture
+    }
+
+    /// Returns a consortium with a managed key, and the certificate in a Secret that its spec does not name yet.
+    fn before_a_move() -> (Self, String) {
+        let mut fixture = Self::new();
+        fixture.step();
+        fixture.provide_first_pair();
+        let new = fixture.renew_chain(1, 90);
+        (fixture, new)
+    }
+
+    fn registrar(&mut self, registrar: serde_json::Value) {
+        self.spec(|spec| spec.registrar = serde_json::from_value(registrar).unwrap());
     }
 
     /// Plans to rest, and keeps the trusted certificates beside an agency's, as the Kubernetes edge does.
@@ -57,10 +71,10 @@ impl Fixture {
 
     /// A new key and a certificate of the same name, valid for so many more days.
     fn renew_chain(&mut self, seed: u8, days: i64) -> String {
-        self.rekey(&chain_key(1), seed);
+        self.rekey(&provided_key(), seed);
         let order = CertificateOrder {
-            subject: chain_key(1),
-            issuer: chain_key(1),
+            subject: provided_key(),
+            issuer: provided_key(),
             profile: Profile {
                 role: Role::Chain,
                 organization: "trade".into(),
@@ -73,13 +87,13 @@ impl Fixture {
             request: None,
             reason: IssueReason::First,
         };
-        let key = &self.edge.keys[&chain_key(1)];
+        let key = &self.edge.keys[&provided_key()];
         let issuer = IssuerMaterial { key, certificate: None };
         let pem = issue(&order, &key.public(), &issuer, &mut |bytes| bytes.fill(seed)).unwrap();
         self.edge
             .observed
             .identities
-            .get_mut(&chain_key(1))
+            .get_mut(&provided_key())
             .unwrap()
             .certificate = Some(pem.clone());
         pem
@@ -138,9 +152,9 @@ fn the_old_certificate_signs_on_for_a_partner_or_a_pin() {
 #[test]
 fn a_wrong_pair_holds_only_the_consortium() {
     let faults: [fn(&mut Fixture); 4] = [
-        |it| it.edge.observed.identities.get_mut(&chain_key(1)).unwrap().key = KeyState::Unreadable("RSA".to_owned()),
-        |it| drop(it.edge.observed.identities.remove(&chain_key(1))),
-        |it| it.rekey(&chain_key(1), 1),
+        |it| it.edge.observed.identities.get_mut(&provided_key()).unwrap().key = KeyState::Unreadable("RSA".to_owned()),
+        |it| drop(it.edge.observed.identities.remove(&provided_key())),
+        |it| it.rekey(&provided_key(), 1),
         |it| drop(it.renew_chain(1, -1)),
     ];
     for fault in faults {
@@ -160,7 +174,7 @@ fn a_wrong_pair_holds_only_the_consortium() {
 fn a_certificate_removed_too_early_stays_in_force() {
     let mut fixture = Fixture::new();
     let old = fixture.chain(1);
-    let other = Fixture::new().renew_chain(1, 90);
+    let other = Fixture::with_provided_pair().renew_chain(1, 90);
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         for (name, agency) in &mut namespace.agencies {
             let identity = Identity::AgencyCa(name.clone());
@@ -251,4 +265,75 @@ fn accounts_keep_their_clients_through_new_keys_of_the_chain_and_of_an_agency() 
     expected.insert(account, inspect::first(issuer).unwrap().key_hash);
     assert_eq!(fixture.edge.agency_keys("node-3"), expected);
     assert_eq!(fixture.edge.observed.processes, processes, "no node restarts");
+}
+
+#[test]
+fn a_managed_key_moves_to_a_secret_even_if_it_is_removed_early() {
+    for is_patient in [true, false] {
+        let (mut fixture, new) = Fixture::before_a_move();
+        fixture.registrar(json!({"managed": {}, "secretName": "issued"}));
+        assert_eq!(signs(&fixture.step()), fingerprint(&fixture.chain(1)));
+        if is_patient {
+            assert_eq!(signs(&fixture.follow()), fingerprint(&new));
+        }
+        fixture.registrar(json!({"secretName": "issued"}));
+        let plan = fixture.follow();
+        assert_eq!(consortium(&plan).facts.trusted, [new]);
+        assert_eq!(waits_for(&plan), None);
+    }
+}
+
+#[test]
+fn a_wrong_move_is_refused_and_changes_no_trust() {
+    for (registrar, expected) in [
+        (json!({"secretName": "issued"}), "First give both fields"),
+        (json!({"managed": {}, "secretName": "trade-chain"}), "reserved"),
+    ] {
+        let (mut fixture, _) = Fixture::before_a_move();
+        fixture.registrar(registrar);
+        let plan = fixture.step();
+        let message = &consortium(&plan).condition(ConditionType::Ready).unwrap().message;
+        assert!(message.contains(expected), "{message}");
+        assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+        assert_eq!(signs(&plan), fingerprint(&fixture.chain(1)));
+    }
+}
+
+#[test]
+fn a_secret_that_is_lost_during_a_move_changes_no_issuer() {
+    for has_signed in [false, true] {
+        let (mut fixture, _) = Fixture::before_a_move();
+        fixture.registrar(json!({"managed": {}, "secretName": "issued"}));
+        let before = if has_signed { fixture.follow() } else { fixture.step() };
+        fixture.edge.observed.identities.remove(&provided_key());
+        let plan = fixture.step();
+        assert_eq!(not_ready(&plan), ["Consortium/trade"]);
+        assert_eq!(signs(&plan), signs(&before));
+    }
+}
+
+#[test]
+fn a_move_is_undone_only_after_the_managed_key_signs_again() {
+    let (mut fixture, new) = Fixture::before_a_move();
+    let old = fingerprint(&fixture.chain(1));
+    let both = json!({"managed": {}, "secretName": "issued"});
+    fixture.registrar(both.clone());
+    fixture.follow();
+    fixture.registrar(json!({"managed": {}}));
+    let plan = fixture.step();
+    assert_eq!(not_ready(&plan), ["Consortium/trade"]);
+    assert_eq!(signs(&plan), fingerprint(&new));
+
+    fixture.registrar(both);
+    fixture.spec(|spec| spec.trust = serde_json::from_value(json!({"issuing": old})).unwrap());
+    fixture.step();
+    fixture.registrar(json!({"managed": {}}));
+    assert_eq!(
+        consortium(&fixture.step()).facts.trusted.len(),
+        2,
+        "no node has reloaded"
+    );
+    let plan = fixture.settle();
+    assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+    assert_eq!(signs(&plan), old);
 }

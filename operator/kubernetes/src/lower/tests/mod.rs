@@ -305,9 +305,21 @@ fn a_chain_key_bought_elsewhere_has_no_secret_of_ours() {
     let mut fixture = Fixture::four_agencies();
     let consortium = fixture.manifests.consortiums.values_mut().next().unwrap();
     let registrar = consortium.spec.registrar.as_mut().unwrap();
-    registrar.managed = None;
     registrar.secret_name = Some("bought".to_owned());
-    assert!(fixture.children().iter().all(|child| child.name != "trade-chain"));
+    let name = althing_operator::name::ConsortiumName::new("trade").unwrap();
+    let managed = Identity::first_chain_ca(name.clone());
+    let provided = Identity::provided_chain_ca(name);
+    let locations = crate::secrets::key_locations(&fixture.manifests);
+    assert_eq!(locations[&managed].secret, "trade-chain-key");
+    assert_eq!(locations[&provided].secret, "bought");
+    let pair = fixture.observed.identities.remove(&managed).unwrap();
+    fixture.observed.identities.insert(provided, pair);
+    assert!(
+        fixture
+            .children()
+            .iter()
+            .all(|child| !child.name.starts_with("trade-chain"))
+    );
 }
 
 #[test]
