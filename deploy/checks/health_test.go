@@ -151,6 +151,23 @@ status:
   conditions:
     - {type: Ready, status: "True"}
     - {type: CrashLoop, status: "True", message: keeps crashing}`, "Degraded", "keeps crashing"},
+		{"backups fail", `
+metadata: {generation: 1}
+status:
+  conditions:
+    - {type: Ready, status: "True"}
+    - {type: LedgersBackedUp, status: "False", message: the target is full}`, "Degraded", "the target is full"},
+		{"the first backup is under way", `
+metadata: {generation: 1}
+status:
+  conditions:
+    - {type: Ready, status: "True", message: done}
+    - {type: LedgersBackedUp, status: Unknown}`, "Healthy", "done"},
+		{"a restore fails", `
+metadata: {generation: 1}
+status:
+  conditions:
+    - {type: Reconciling, status: "True", reason: RestoreFailed, message: no ledger}`, "Degraded", "no ledger"},
 		{"an upgrade has stopped", `
 metadata: {generation: 1}
 status:

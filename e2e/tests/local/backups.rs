@@ -365,7 +365,7 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     let key = scene.node(0).folder.join("backup/encryption-key");
     std::fs::write(&key, "x".repeat(32)).unwrap();
     scene.refuses("backup now", "put the key back").await;
-    assert!(scene.althing("doctor").await.unwrap().contains("is not backed up"));
+    scene.refuses("doctor", "is not backed up").await;
     scene.up().await;
 
     scene.refuses("restore node-0", "stop the node first").await;
@@ -398,7 +398,11 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     scene.lose_disks(0..1).await;
     std::fs::rename(&part, part.with_extension("away")).unwrap();
     scene.consortium.up_with(&["--timeout", "1"]).await.unwrap_err();
-    says(&scene.node(0), "has no ledger and cannot read its backups").await;
+    says(
+        &scene.node(0),
+        r#""error":"group 1 has no ledger and cannot read its backups"#,
+    )
+    .await;
     std::fs::rename(part.with_extension("away"), &part).unwrap();
     says(&scene.node(0), &format!("\"height\":{height},")).await;
     assert!(scene.has(0, kept).await);

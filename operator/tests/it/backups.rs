@@ -6,7 +6,9 @@ use althing_operator::plan::{FileContent, NamespacePlan};
 use althing_operator::status::{ConditionType, ObjectStatus, Reason};
 use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup};
 use althing_types::config::parse_node_config;
+use althing_types::status::GroupStatus;
 use althing_types::{B256, CheckpointFile};
+use jiff::SignedDuration;
 use serde_json::json;
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};
@@ -100,7 +102,7 @@ fn node_stays_as_it_is_when_its_backups_cannot_work() {
 }
 
 #[test]
-fn status_has_the_oldest_good_backup_and_names_a_failure() {
+fn status_has_the_oldest_good_backup() {
     let all = with_backup(&sample(), |_| ());
     let mut edge = new_cluster();
     edge.converge(&all, "trade", now());
@@ -119,12 +121,6 @@ fn status_has_the_oldest_good_backup_and_names_a_failure() {
     assert_eq!(second(&report(1, 2_000, None)), None, "group 2 has none");
     let failing = report(2, 1_000, Some("the target is full"));
     assert_eq!(second(&failing), Some(1_000));
-    assert!(
-        failing
-            .notes()
-            .unwrap()
-            .contains("group 2 is not backed up: the target is full")
-    );
     assert_eq!(report(2, 3_000, None).notes(), None);
     let mut reports = std::mem::take(&mut edge.observed.reports);
     assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), Some(2_000));
@@ -133,6 +129,88 @@ fn status_has_the_oldest_good_backup_and_names_a_failure() {
     backups.insert(2.try_into().unwrap(), BackupStatus::default());
     edge.observed.reports = reports;
     assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), None);
+}
+
+fn running_with_backups() -> (Manifests, MemoryEdge) {
+    let all = with_backup(&sample(), |_| ());
+    let mut edge = new_cluster();
+    edge.converge(&all, "trade", now());
+    edge.report_healthy(&all);
+    (all, edge)
+}
+
+/// Makes the node report a good backup at `now()` for both groups, and `error` for their last attempts.
+fn report_backups(edge: &mut MemoryEdge, error: Option<&str>) {
+    let taken_at = now().as_second().unsigned_abs();
+    let backups = BackupStatus {
+        last_good: Some(GoodBackup { taken_at, height: 3 }),
+        error: error.map(str::to_owned),
+        ..BackupStatus::default()
+    };
+    let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+    report.backups = report.groups.keys().map(|id| (*id, backups.clone())).collect();
+}
+
+/// Returns the status, reason and message of `LedgersBackedUp` some hours after `now()`, or `absent`.
+fn backed_up(edge: &mut MemoryEdge, all: &Manifests, hours: i64) -> String {
+    let (_, plan) = edge.converge(all, "trade", now() + SignedDuration::from_hours(hours));
+    let mut conditions = status(&plan).conditions.iter();
+    match conditions.find(|it| json!(it.kind) == "LedgersBackedUp") {
+        Some(it) => format!("{:?} {:?} {}", it.status, it.reason, it.message),
+        None => "absent".to_owned(),
+    }
+}
+
+#[test]
+fn failed_backup_is_a_condition_that_outlasts_a_missed_answer() {
+    let (all, mut edge) = running_with_backups();
+    report_backups(&mut edge, Some("the target is full"));
+    let failed = "False BackupFailed group 1 is not backed up: the target is full";
+    assert_eq!(backed_up(&mut edge, &all, 0), failed);
+    edge.observed.reports.remove(&node(NODE));
+    assert_eq!(backed_up(&mut edge, &all, 0), failed);
+    edge.report_healthy(&all);
+    report_backups(&mut edge, None);
+    assert!(backed_up(&mut edge, &all, 0).starts_with("True BackedUp"));
+    assert_eq!(backed_up(&mut edge, &sample(), 0), "absent");
+}
+
+#[test]
+fn failed_backup_blocks_no_disruption() {
+    let (all, mut edge) = running_with_backups();
+    report_backups(&mut edge, Some("the target is full"));
+    let failing = edge.observed.reports[&node(NODE)].backups.clone();
+    edge.observed.reports.get_mut(&node("node-1")).unwrap().backups = failing;
+    assert!(status(&edge.converge(&all, "trade", now()).1).is(ConditionType::Ready));
+    crate::gate::assert_disruptions_go_on(&all, &mut edge);
+}
+
+#[test]
+fn backup_is_overdue_after_two_intervals_also_if_there_never_was_one() {
+    for (has_backup, at_first) in [(true, "True BackedUp"), (false, "Unknown BackupPending")] {
+        let (all, mut edge) = running_with_backups();
+        if has_backup {
+            report_backups(&mut edge, None);
+        }
+        let [first, second, third, fourth] = [0, 2, 3, 4].map(|hours| backed_up(&mut edge, &all, hours));
+        assert!(first.starts_with(at_first), "{first}");
+        assert!(third.starts_with("False BackupOverdue"), "{third}");
+        assert_eq!((first, third), (second, fourth), "time alone changes no message");
+    }
+}
+
+#[test]
+fn node_is_not_ready_while_its_restore_fails() {
+    let (all, mut edge) = running_with_backups();
+    report_backups(&mut edge, Some("it cannot read its backups"));
+    *edge.group_report(NODE, 2) = GroupStatus {
+        not_ready: Some("group 2 is restored from its backup".to_owned()),
+        ..GroupStatus::default()
+    };
+    let plan = edge.plan(&all, "trade", now());
+    let ready = status(&plan).condition(ConditionType::Ready).unwrap();
+    assert!(!status(&plan).is(ConditionType::Ready), "{ready:?}");
+    assert_eq!(ready.reason.as_str(), "RestoreFailed");
 }
 
 #[test]

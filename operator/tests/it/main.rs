@@ -32,6 +32,7 @@ mod size;
 mod sovereign;
 mod statuses;
 mod stores;
+mod successors;
 mod support;
 mod suspension;
 mod upgrades;

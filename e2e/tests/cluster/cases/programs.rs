@@ -45,7 +45,7 @@ pub(crate) async fn both_programs_report_the_same_faults(case: Case) -> anyhow::
         ensure!(on_cluster["nodes"][3]["state"] == "stopped", "{on_cluster:#}");
         ensure!(on_cluster["nodes"][0]["backupFails"] == true, "{on_cluster:#}");
 
-        let expected = ["problem notRunning node-3", "warning backupFailed node-0, group 1"];
+        let expected = ["problem backupFailed node-0, group 1", "problem notRunning node-3"];
         for program in [local.althing()?, plugin.command(&[])] {
             let found = findings(program, case.namespace()).await?;
             ensure!(found.iter().eq(expected), "{found:?}");
@@ -70,6 +70,9 @@ async fn break_cluster(case: &Case, endpoint: &str) -> anyhow::Result<()> {
     case.eventually("node-0 to restart and attempt a backup", CONVERGED, || async {
         let doctor = plugin.run(&["doctor"]).await?;
         ensure!(doctor.out.contains("is not backed up"), "{doctor:?}");
+        let warnings = "--field-selector=type=Warning,reason=BackupFailed";
+        let events = case.kubectl(&["get", "events", warnings]).await?;
+        ensure!(events.contains("LedgersBackedUp=False"), "{events}");
         Ok(())
     })
     .await?;
