@@ -156,7 +156,7 @@ metadata: {generation: 1}
 status:
   conditions:
     - {type: Ready, status: "True"}
-    - {type: LedgersBackedUp, status: "False", message: the target is full}`, "Degraded", "the target is full"},
+    - {type: LedgersBackedUp, status: "False", reason: BackupFailed, message: the target is full}`, "Degraded", "the target is full"},
 		{"the first backup is under way", `
 metadata: {generation: 1}
 status:

@@ -17,7 +17,7 @@ impl ConditionType {
     /// Returns the status (`True` or `False`) that a condition of this type has on a healthy object.
     pub const fn when_healthy(self) -> ConditionStatus {
         match self {
-            Self::Ready | Self::InSync | Self::CertificatesValid => ConditionStatus::True,
+            Self::Ready | Self::InSync | Self::CertificatesValid | Self::LedgersBackedUp => ConditionStatus::True,
             _ => ConditionStatus::False,
         }
     }

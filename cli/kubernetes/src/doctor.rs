@@ -80,6 +80,7 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
         Symptom::StoreUnavailable => *reason == Reason::StoreUnavailable,
         Symptom::StoreRefused => *reason == Reason::StoreRefused,
         Symptom::Fenced => *reason == Reason::Fenced,
+        Symptom::BackupFailed => *reason == Reason::BackupFailed,
         Symptom::SealersShareStore { .. } => *reason == Reason::SealersShareStore,
         Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
         Symptom::ConsensusStalled => *reason == Reason::ConsensusStalled,

@@ -1,4 +1,4 @@
-//! Warns about each ledger whose last backup attempt failed.
+//! Reports each ledger whose last backup attempt failed.
 
 use althing_types::text::printable;
 
@@ -12,7 +12,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
         .own_nodes()
         .flat_map(|node| node.groups.iter().map(move |member| (node, member)));
     let failed = members.filter_map(|(node, member)| {
-        Some(Finding::warning(
+        Some(Finding::problem(
             Subject::member(&node.name, member.group),
             Symptom::BackupFailed,
             printable(member.backup.as_ref()?.error.as_ref()?),

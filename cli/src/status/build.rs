@@ -302,7 +302,8 @@ impl Observation {
             past: open.and_then(|open| open.past.clone()),
             history: open.map(|open| open.history.clone()),
             store: report.and_then(|report| report.stores.get(&id)).cloned(),
-            backup: report.and_then(|report| report.backups.get(&id)).cloned(),
+            // Until the group is open, its entry describes a failed restore, which `message` reports.
+            backup: open.and(report).and_then(|report| report.backups.get(&id)).cloned(),
             incarnation: open.and_then(|open| open.incarnation),
             message: reported.and_then(|it| Some(self.with_names(it.not_ready.as_ref().or(it.halted.as_ref())?))),
         };

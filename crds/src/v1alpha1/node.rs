@@ -347,7 +347,7 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// The conditions of the node. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-    /// RestartPending, Suspended and CrashLoop.
+    /// RestartPending, Suspended, CrashLoop and LedgersBackedUp.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]

@@ -80,7 +80,8 @@ spec:
       current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
       failed: >-
         status.conditions.exists(c, c.status == 'True' && (c.type == 'Stalled'
-        || c.reason in ['ContainerCrashes', 'Fenced', 'Halted', 'ImageCannotBePulled', 'StoreRefused', 'UpgradeStopped']))
+        || c.reason in ['ContainerCrashes', 'Fenced', 'Halted', 'ImageCannotBePulled', 'RestoreFailed', 'StoreRefused', 'UpgradeStopped']))
+        || status.conditions.exists(c, c.type == 'LedgersBackedUp' && c.status == 'False')
   # Never true: Flux would delete what the API server refuses to change, and make it again.
   force: false
   # Deleting this Kustomization leaves the consortium alone.

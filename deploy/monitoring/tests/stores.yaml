@@ -132,6 +132,23 @@ tests:
               summary: "Node trade/node-0 cannot use the key that wraps its data key"
               description: "The node waits for its data key, or would after a restart. `kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingdatakeyfailing"
 
+  - name: backups that fail for half an hour are an alert
+    interval: 1m
+    input_series:
+      - series: althing_object_condition{namespace="trade", kind="Node", name="node-0", type="LedgersBackedUp"}
+        values: 1x10 0x50
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: AlthingNotBackedUp
+        exp_alerts: []
+      - eval_time: 45m
+        alertname: AlthingNotBackedUp
+        exp_alerts:
+          - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
+            exp_annotations:
+              summary: "Node trade/node-0 is not backed up"
+              description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/operations/alerts.md#althingnotbackedup"
+
   - name: one missed backup is no alert, and two are
     interval: 1m
     input_series:

@@ -8,6 +8,7 @@ use althing_rpc::amop::Amop;
 use althing_rpc::backend::{
     BundleExchange, ClientVersion, GroupBackend, GroupLifecycle, GroupUnavailable, NodeBackend, PeerInfo, SignedBundle,
 };
+use althing_types::backup::BackupStatus;
 use althing_types::status::{CertificateStatus, GroupStatus, NodeStatus, TlsStatus};
 use althing_types::{B256, GroupId, NodeId};
 
@@ -165,18 +166,26 @@ impl NodeBackend for NodeRpc {
                 };
                 (id, status)
             });
-        let opening = self.facts.groups.opening().into_iter().map(|(id, how_far)| {
+        let opening = self.facts.groups.opening();
+        let failed_restores = opening.keys().filter_map(|id| {
+            let status = BackupStatus {
+                error: Some(self.facts.groups.startup_tasks.restore_failure(*id)?),
+                ..BackupStatus::default()
+            };
+            Some((*id, status))
+        });
+        let opening = opening.iter().map(|(id, how_far)| {
             let status = GroupStatus {
-                not_ready: Some(how_far),
+                not_ready: Some(how_far.clone()),
                 ..GroupStatus::default()
             };
-            (id, status)
+            (*id, status)
         });
         let running = self.facts.groups.running();
         let backups = running
             .iter()
             .filter_map(|group| Some((group.id(), group.backups()?.status())));
-        let backups = backups.collect();
+        let backups = failed_restores.chain(backups).collect();
         let running = running.iter().map(|group| (group.id(), group.status()));
         NodeStatus {
             version: VERSION.to_owned(),

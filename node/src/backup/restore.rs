@@ -63,6 +63,7 @@ pub(crate) fn restore_missing(
     loop {
         match attempt() {
             Ok(restored) => {
+                *preparation.restore_failure.lock() = None;
                 restored.inspect(|it| warn!(alarm = "ledger_restored", "group {group}: {}", it.sentences()));
                 return true;
             }
@@ -78,6 +79,7 @@ pub(crate) fn restore_missing(
                     )
                 };
                 error!(alarm = "restore_failed", "group {group} {text}");
+                *preparation.restore_failure.lock() = Some(format!("group {group} {text}"));
                 say(text);
             }
         }

@@ -16,6 +16,9 @@ pub(crate) struct Preparation {
     pub(crate) stop: CancellationToken,
     /// A description of the progress, or `None` if the external database's monitor reports it instead.
     how_far: Mutex<Option<String>>,
+    /// Why the last attempt to restore the ledger failed. It stays set during the next attempt, so that the node does not
+    /// look healthy in between.
+    pub(crate) restore_failure: Mutex<Option<String>>,
 }
 
 impl Preparation {
@@ -58,6 +61,7 @@ impl StartupTasks {
         let preparation = Arc::new(Preparation {
             stop: CancellationToken::new(),
             how_far: Mutex::new(how_far),
+            restore_failure: Mutex::new(None),
         });
         state.preparations.insert(id, Arc::clone(&preparation));
         let thread = std::thread::Builder::new().name(format!("open-{id}"));
@@ -76,6 +80,11 @@ impl StartupTasks {
         let state = self.0.lock();
         let running = state.preparations.iter().filter(|(id, _)| state.is_opening(**id));
         running.map(|(id, it)| (*id, it.how_far.lock().clone())).collect()
+    }
+
+    /// Returns why the last attempt to restore a group's ledger failed, unless a later one has succeeded.
+    pub(crate) fn restore_failure(&self, id: GroupId) -> Option<String> {
+        self.0.lock().preparations.get(&id)?.restore_failure.lock().clone()
     }
 
     pub(crate) fn cancel(&self, id: GroupId) {

@@ -112,7 +112,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 
 /// The conditions whose changes are published as Events. `Reconciling` is omitted, because it would repeat `Ready` and
 /// `Stalled`.
-const PUBLISHED_CONDITIONS: [ConditionType; 12] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 13] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::Disturbed,
@@ -125,6 +125,7 @@ const PUBLISHED_CONDITIONS: [ConditionType; 12] = [
     ConditionType::Forked,
     ConditionType::WellKnownKey,
     ConditionType::Suspended,
+    ConditionType::LedgersBackedUp,
 ];
 
 /// Returns the Events to publish when a status changes from `before` to `after`. `before` is `None` for a manifest's
@@ -173,14 +174,16 @@ fn is_abnormal(condition: &Condition) -> bool {
         | ConditionType::WellKnownKey
         | ConditionType::CrashLoop
         | ConditionType::VotedOut => condition.status == ConditionStatus::True,
-        ConditionType::Ready | ConditionType::CertificatesValid => condition.status == ConditionStatus::False,
+        ConditionType::Ready | ConditionType::CertificatesValid | ConditionType::LedgersBackedUp => {
+            condition.status == ConditionStatus::False
+        }
         ConditionType::InSync | ConditionType::Reconciling | ConditionType::Suspended => false,
     }
 }
 
 fn event(condition: &Condition) -> Event {
     let is_usual = matches!(condition.kind, ConditionType::Ready | ConditionType::RestartPending)
-        && condition.reason != Reason::UpgradeStopped;
+        && !matches!(condition.reason, Reason::UpgradeStopped | Reason::RestoreFailed);
     let type_ = if is_abnormal(condition) && !is_usual {
         EventType::Warning
     } else {

@@ -52,6 +52,9 @@ pub enum ConditionType {
     Suspended,
     /// A node's container exits repeatedly, even if it is running at the moment. The condition is absent otherwise.
     CrashLoop,
+    /// Every ledger of a node has a recent backup, and no last attempt has failed. The condition is absent without
+    /// `spec.backup`.
+    LedgersBackedUp,
 }
 
 /// Whether a condition holds.

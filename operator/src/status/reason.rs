@@ -113,6 +113,16 @@ pub enum Reason {
     StoreRefused,
     /// Another process has claimed a node's external database.
     Fenced,
+    /// The backups are up to date.
+    BackedUp,
+    /// The first backup has not been completed yet.
+    BackupPending,
+    /// The last attempt at a backup has failed.
+    BackupFailed,
+    /// No backup has been completed in time, although none is known to have failed.
+    BackupOverdue,
+    /// A node lacks a group's ledger, and its last attempt to restore it from a backup has failed.
+    RestoreFailed,
     /// A bridge's contracts are not deployed.
     NotDeployed,
     /// The account of another agency's bridge agent (relayer) is not yet known.
@@ -213,6 +223,11 @@ impl Reason {
             Self::StoreUnavailable => "StoreUnavailable",
             Self::StoreRefused => "StoreRefused",
             Self::Fenced => "Fenced",
+            Self::BackedUp => "BackedUp",
+            Self::BackupPending => "BackupPending",
+            Self::BackupFailed => "BackupFailed",
+            Self::BackupOverdue => "BackupOverdue",
+            Self::RestoreFailed => "RestoreFailed",
             Self::NotDeployed => "NotDeployed",
             Self::AwaitingAccount => "AwaitingAccount",
             Self::NotPermitted => "NotPermitted",

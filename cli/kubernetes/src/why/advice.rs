@@ -62,7 +62,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition.
-const REASONS: [Reason; 63] = [
+const REASONS: [Reason; 67] = [
     Reason::UpgradeStopped,
     Reason::Forked,
     Reason::ConsensusStalled,
@@ -100,6 +100,10 @@ const REASONS: [Reason; 63] = [
     Reason::StoreUnavailable,
     Reason::StoreRefused,
     Reason::Fenced,
+    Reason::BackupPending,
+    Reason::BackupFailed,
+    Reason::BackupOverdue,
+    Reason::RestoreFailed,
     Reason::NotDeployed,
     Reason::AwaitingAccount,
     Reason::NotPermitted,
@@ -275,6 +279,15 @@ fn of(reason: Reason) -> Advice {
             "find the other process that has this node's key and database, and end one of the two (docs/operations/alerts.md#althingstorefenced)",
             User,
         ),
+        Reason::BackupPending => ("wait for the first backup; a pending restart comes first", Operator),
+        Reason::BackupFailed | Reason::BackupOverdue => (
+            "remove the cause, then run kubectl althing backup now (docs/operations/ledger-backups.md)",
+            User,
+        ),
+        Reason::RestoreFailed => (
+            "correct spec.backup, its Secret or the target; the node tries again within two minutes (docs/operations/ledger-backups.md)",
+            User,
+        ),
         Reason::NotDeployed => (
             "run kubectl althing bridge deploy, and put the addresses that it prints into spec.contracts",
             User,
@@ -349,6 +362,7 @@ fn of(reason: Reason) -> Advice {
         | Reason::Suspended
         | Reason::PartlyApplied
         | Reason::CertificatesCurrent
+        | Reason::BackedUp
         | Reason::InSync
         | Reason::FaultsTolerated
         | Reason::WellKnownKey

@@ -30,11 +30,20 @@ end
 -- Faults that a person should hear of, although the operator goes on trying.
 local faults = {
   ContainerCrashes = true, Fenced = true, Forked = true, Halted = true, ImageCannotBePulled = true, ConsensusStalled = true, StoreRefused = true,
+  RestoreFailed = true,
 }
 local function has_fault()
   local reason = conditions["Reconciling"].reason
   -- A group that is starting has had no quorum yet, and its risk is unknown.
   return faults[reason] or (reason == "NoQuorum" and holds("QuorumAtRisk"))
+end
+
+-- An object whose backups fail stays Ready, and says so in a condition such as LedgersBackedUp.
+local failed_backup = nil
+for _, condition in ipairs(status.conditions) do
+  if condition.status == "False" and (condition.reason == "BackupFailed" or condition.reason == "BackupOverdue") then
+    failed_backup = condition.type
+  end
 end
 
 if is_old(status.observedGeneration) then
@@ -60,6 +69,9 @@ elseif conditions["Suspended"] ~= nil then
   health.message = message_of("RestartPending", message_of("Suspended", "it is being suspended"))
 elseif holds("RestartPending") and status.blockedBy == "NewImageProvenFirst" then
   health.message = message_of("RestartPending", "a new image runs on a canary")
+elseif failed_backup ~= nil then
+  health.status = "Degraded"
+  health.message = message_of(failed_backup, "it is not backed up")
 elseif holds("Ready") then
   health.status = "Healthy"
   health.message = message_of("Ready", "ready")

@@ -51,12 +51,13 @@ impl StatusContext<'_> {
         (facts.image, facts.previous_image) = images(self.ctx.observed, name);
         found.extend([self.node_in_sync(name), Self::restart_pending(rule, message)]);
         found.extend(self.crash_loop(name));
+        found.extend(self.ledgers_backed_up(name, &facts));
         let mut status = self.status(object, found, facts);
         if let Some(Ok(run)) = self.runtimes.get(name) {
             let of_store = self.store_note(name, status.facts.store);
             run.notes.iter().chain(&of_store).for_each(|note| status.add_note(note));
         }
-        for note in self.encryption_note(name).iter().chain(&self.backup_note(name)) {
+        if let Some(note) = &self.encryption_note(name) {
             status.add_note(note);
         }
         status
@@ -151,7 +152,7 @@ impl StatusContext<'_> {
         if let Some(problem) = self.ctx.observed.problems.get(name) {
             return problem_progress(problem);
         }
-        if let Some(obstacle) = self.store_obstacle(name) {
+        if let Some(obstacle) = self.store_obstacle(name).or_else(|| self.restore_obstacle(name)) {
             return Progress::Reconciling(obstacle);
         }
         if let Some((group, why)) = self.halted(name) {
