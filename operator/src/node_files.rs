@@ -140,11 +140,7 @@ pub fn node_files(
         ));
     }
     files.sort_by(|one, other| one.at.cmp(&other.at));
-    let mut decided = non_default_lines(&config_text(&without_lists)?, &config_text(&NodeConfig::default())?);
-    // A pod mounts Secrets by name and folder. Their contents reach it without a restart.
-    for secret in &own.secrets {
-        decided.push_str(&format!("{} {}\n", secret.folder, secret.name));
-    }
+    let decided = non_default_lines(&config_text(&without_lists)?, &config_text(&NodeConfig::default())?);
     Ok(NodeFiles {
         files,
         restart_digest: keccak256(decided),

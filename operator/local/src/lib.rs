@@ -313,6 +313,10 @@ impl Observe for LocalEdge {
                 .iter()
                 .map(|(node, report)| (node.clone(), report.groups.clone()))
                 .collect(),
+            encryption: nodes
+                .iter()
+                .filter_map(|(node, report)| Some((node.clone(), report.encryption.clone()?)))
+                .collect(),
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))

@@ -92,6 +92,7 @@ impl Fixture {
             groups: Vec::new(),
             container: None,
             restart_digest: B256::ZERO,
+            secrets: Default::default(),
         }
     }
 

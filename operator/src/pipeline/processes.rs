@@ -13,7 +13,9 @@ use crate::name::{GroupName, NodeName};
 use crate::pipeline::membership::{has_taken_number, own_nodes};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::runtimes::NodeRuntimes;
-use crate::plan::disruption::{Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, take_snapshot};
+use crate::plan::disruption::{
+    Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, add_reported_obstruction, take_snapshot,
+};
 use crate::plan::{
     Disruption, DisruptionReason, ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState, Step, Verdict,
 };
@@ -65,6 +67,9 @@ impl ProcessPlan {
             work.suspend(ctx, &process.node);
         }
         for process in active {
+            if let Some(node) = work.snapshot.nodes.get_mut(&process.node) {
+                add_reported_obstruction(node, ctx.observed, process);
+            }
             work.compare(ctx, found(&process.node), process);
         }
         for (name, run) in runtimes {

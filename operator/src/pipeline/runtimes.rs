@@ -197,6 +197,11 @@ impl Outcomes {
                 .collect(),
             container: own.endpoint.container_for(&own.spec.container),
             restart_digest: files.restart_digest,
+            secrets: own
+                .secrets
+                .iter()
+                .map(|it| (it.folder.to_owned(), it.name.clone()))
+                .collect(),
         };
         let network = NodeNetwork {
             node: name.clone(),

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_governance::logs::Removals;
+use althing_types::encryption::EncryptionStatus;
 use althing_types::status::{GroupStatus, NodeStatus, TlsStatus};
 use althing_types::store::StoreStatus;
 use althing_types::{CheckpointFile, GroupId, NodeId};
@@ -83,6 +84,8 @@ pub struct Observed {
     /// Each node's reports on its groups, used only to update checkpoints (trusted blocks). This is filled where
     /// `reports` is not (on a single machine).
     pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupStatus>>,
+    /// The state of each node's disk encryption. This is filled where `reports` is not (on a single machine).
+    pub encryption: BTreeMap<NodeName, EncryptionStatus>,
     /// The newest protocol version that each running node supports.
     pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The on-chain governance state of each group, as reported by local nodes that are in sync. Omits groups without a
@@ -142,6 +145,15 @@ pub enum ObstructionKind {
     NotAccepted,
     /// The node's replacement pod would not be admitted on any machine.
     PodRefused,
+    /// The node reports that something it needs for a start, such as its data key, is unavailable.
+    ReportedByNode,
+}
+
+impl ObstructionKind {
+    /// Returns whether the node could not start on another machine either, so that it must not be evicted.
+    pub const fn prevents_eviction(self) -> bool {
+        matches!(self, Self::VolumeDeleted | Self::PodRefused | Self::ReportedByNode)
+    }
 }
 
 /// A problem outside the node that keeps its process from running.

@@ -1,5 +1,7 @@
 //! Types that describe how a node runs: its process settings, container, addresses, folders and peers.
 
+use std::collections::BTreeSet;
+
 pub use althing_types::config::Ports;
 use althing_types::{B256, GroupId, NodeId};
 use serde::{Deserialize, Serialize};
@@ -28,9 +30,13 @@ pub struct Process {
     /// ([`Endpoint::container_for`]).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<Container>,
-    /// The digest of the settings in `config.ini` that the node reads only at start-up, and of the names of its
-    /// Secrets. Certificates, peers and allow and deny lists are excluded, because a running node reloads them.
+    /// The digest of the settings in `config.ini` that the node reads only at start-up. Certificates, peers and
+    /// allow and deny lists are excluded, because a running node reloads them.
     pub restart_digest: B256,
+    /// The Secrets that the Node names, each as its folder and its name. A pod mounts them by these, so a change needs a
+    /// restart. Their contents reach the node without one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub secrets: BTreeSet<(String, String)>,
 }
 
 impl Process {
@@ -55,7 +61,7 @@ impl Process {
                 process.restart_digest,
             )
         };
-        if fixed(self) != fixed(wanted) {
+        if fixed(self) != fixed(wanted) || self.secrets != wanted.secrets {
             return Some(DisruptionReason::ConfigurationChanged);
         }
         let changed = |group: &ProcessGroup| {

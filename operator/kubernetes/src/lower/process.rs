@@ -1,6 +1,8 @@
 //! Records a node's startup settings in an annotation on its pod. The operator reads them back to decide whether the
 //! node needs a restart.
 
+use std::collections::BTreeSet;
+
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use althing_operator::plan::{Container, Ports, Process, ProcessGroup};
 use althing_types::{B256, NodeId};
@@ -26,6 +28,9 @@ pub struct PodProcess {
     pub container: Option<Container>,
     /// A digest of the configuration that the node reads only at startup. A change requires a restart.
     pub restart_digest: B256,
+    /// The folder and name of each user's Secret that the pod mounts.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub secrets: BTreeSet<(String, String)>,
 }
 
 impl PodProcess {
@@ -39,6 +44,7 @@ impl PodProcess {
             ports: process.ports,
             container: process.container.clone(),
             restart_digest: process.restart_digest,
+            secrets: process.secrets.clone(),
         }
     }
 
@@ -68,6 +74,7 @@ impl PodProcess {
             groups,
             container: self.container,
             restart_digest: self.restart_digest,
+            secrets: self.secrets,
         }
     }
 }

@@ -91,6 +91,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         restore: restore(input.objects),
         opening: BTreeSet::new(),
         checkpoint_reports: BTreeMap::new(),
+        encryption: BTreeMap::new(),
         accepted: accepted(input),
         bundles: bundles(input.objects),
         received: input.poll.received.clone(),

@@ -87,6 +87,7 @@ impl PodObserver<'_> {
             ports: Ports::FIRST,
             container: None,
             restart_digest: B256::ZERO,
+            secrets: BTreeSet::new(),
         })
     }
 

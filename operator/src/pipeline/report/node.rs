@@ -9,7 +9,7 @@ use crate::controller::group::inventory;
 use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
-use crate::plan::disruption::{NodeSnapshot, Rule, images};
+use crate::plan::disruption::{NodeSnapshot, Rule, data_key_warning, images};
 use crate::plan::file::is_checkpoint_record;
 use crate::plan::{Disruption, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict};
 use crate::status::{
@@ -57,18 +57,13 @@ impl StatusContext<'_> {
             let of_store = self.store_note(name, status.facts.store);
             run.notes.iter().chain(&of_store).for_each(|note| status.add_note(note));
         }
-        if let Some(note) = &self.encryption_note(name) {
+        if let Some(note) = &self
+            .current_report(name)
+            .and_then(|_| data_key_warning(self.ctx.observed, name))
+        {
             status.add_note(note);
         }
         status
-    }
-
-    /// Returns a warning if a node has its encryption key now, but might not obtain it after a restart. A node that is
-    /// still waiting for its key reports halted groups instead.
-    fn encryption_note(&self, name: &NodeName) -> Option<String> {
-        let status = self.current_report(name)?.encryption.as_ref()?;
-        let why = status.problem.as_ref().filter(|_| status.cipher.is_some())?;
-        Some(format!("it may not get its data key after a restart: {why}"))
     }
 
     /// Returns the groups in which the node may still be a sealer although their manifest is missing. They are listed

@@ -120,16 +120,12 @@ impl Turn {
 }
 
 /// Returns whether `obstruction`, which would keep a node from starting again, forbids taking it down for `reason`. A
-/// drain moves the node to another machine, so only a deleted volume or a refused pod prevents it. A suspension is
-/// prevented only by a deleted volume, and a removal by nothing.
+/// suspension is prevented only by a deleted volume, and a removal by nothing.
 const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
         DisruptionReason::Suspended => matches!(obstruction.kind, ObstructionKind::VolumeDeleted),
-        DisruptionReason::MachineDrained => matches!(
-            obstruction.kind,
-            ObstructionKind::VolumeDeleted | ObstructionKind::PodRefused
-        ),
+        DisruptionReason::MachineDrained => obstruction.kind.prevents_eviction(),
         _ => true,
     }
 }

@@ -18,6 +18,7 @@ mod lease;
 mod reports;
 mod rule;
 mod snapshot;
+mod successor;
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +29,7 @@ pub use lease::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeaseNode, Lea
 pub use reports::{DeclaredGroup, take_snapshot};
 pub use rule::{LeaseDecision, Leases, Rule};
 pub use snapshot::{DesiredNode, GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
+pub(crate) use successor::{add_reported_obstruction, data_key_warning};
 
 use crate::name::NodeName;
 

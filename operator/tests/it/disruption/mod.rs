@@ -313,6 +313,7 @@ fn obstructed_node_is_not_disrupted_and_takes_no_turn() {
         (ObstructionKind::MachineClosed, true),
         (ObstructionKind::VolumeDeleted, false),
         (ObstructionKind::PodRefused, false),
+        (ObstructionKind::ReportedByNode, false),
     ] {
         let obstruct = |snapshot: &mut NamespaceSnapshot| {
             let message = "the cause".to_owned();

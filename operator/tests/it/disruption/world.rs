@@ -168,6 +168,7 @@ impl World {
             groups: vec![],
             container: container(image),
             restart_digest: B256::ZERO,
+            secrets: Default::default(),
         }
     }
 

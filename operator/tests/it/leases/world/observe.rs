@@ -163,5 +163,6 @@ fn process(i: usize, operator: usize) -> Process {
         groups: vec![],
         container: None,
         restart_digest: B256::ZERO,
+        secrets: Default::default(),
     }
 }
