@@ -64,6 +64,7 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     validation = Rule::new(GENESIS_IS_IMMUTABLE).message("spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"),
     printcolumn(name = "Group ID", type_ = "integer", json_path = ".spec.groupId", description = "The group's number"),
     printcolumn(name = "Consensus", type_ = "string", json_path = ".spec.genesis.consensus.type", description = "The consensus protocol"),
+    printcolumn(name = "Protocol", type_ = "integer", json_path = ".status.protocolVersion", description = "The protocol version in force on the chain"),
     printcolumn(name = "Faults tolerated", type_ = "integer", json_path = ".status.faultsTolerated", description = "The number of sealers that can fail without stopping the group"),
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
     printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether the chain agrees with the manifests"),
@@ -563,6 +564,10 @@ pub struct GroupStatus {
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<i32>,
+    /// The protocol version in force on the chain. Absent until a node of this namespace has reported the state of the
+    /// chain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protocol_version: Option<i32>,
     /// Which agencies can alone stop the group, fork it, make its blocks, decide a vote or block one. Absent until a
     /// node of this namespace has reported the state of the chain.
     #[serde(default, skip_serializing_if = "Option::is_none")]

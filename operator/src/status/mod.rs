@@ -440,6 +440,9 @@ pub struct StatusFacts {
     /// The number of a Group's sealers that can fail without stopping it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<u32>,
+    /// The protocol version in force on a Group's chain. The value is kept while no node answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub protocol_version: Option<u32>,
     /// What single agencies can do to a Group. The value is kept while no node answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tolerance: Option<AgencyTolerance>,

@@ -337,6 +337,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 had_archive_node: true,
                 voted_out_by: vec!["agency-b".to_owned()],
                 faults_tolerated: faults,
+                protocol_version: Some(2),
                 tolerance: faults.map(|_| althing_crds::v1alpha1::AgencyTolerance::default()),
                 permissions: vec![althing_crds::v1alpha1::PermissionStatus {
                     permission: althing_crds::v1alpha1::PermissionName::Send,
@@ -444,6 +445,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             changes: all.changes,
             permissions: all.permissions,
             faults_tolerated: all.faults_tolerated,
+            protocol_version: all.protocol_version,
             tolerance: all.tolerance,
             attestations: all.attestations,
             checkpoints: all.checkpoints,

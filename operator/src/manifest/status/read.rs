@@ -67,6 +67,7 @@ impl From<&GroupStatus> for StatusFacts {
                 .iter()
                 .filter_map(|name| name.clone().try_into().ok())
                 .collect(),
+            protocol_version: status.protocol_version.and_then(|it| u32::try_from(it).ok()),
             faults_tolerated: status.faults_tolerated.and_then(|faults| u32::try_from(faults).ok()),
             tolerance: status.tolerance.clone(),
             permissions: status.permissions.clone(),

@@ -98,6 +98,7 @@ impl From<&StatusFacts> for GroupStatus {
                 .take(MEMBERS_MAX)
                 .map(ToString::to_string)
                 .collect(),
+            protocol_version: facts.protocol_version.and_then(|it| i32::try_from(it).ok()),
             faults_tolerated: facts.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
             tolerance: facts.tolerance.clone(),
             permissions: facts.permissions.clone(),

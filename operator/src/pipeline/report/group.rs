@@ -69,6 +69,7 @@ impl StatusContext<'_> {
                 // blocks.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
+                facts.protocol_version = Some(chain.governance.protocol_version());
                 facts.permissions = self.outcomes.names().permissions(&chain.governance);
                 facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.owners()).tolerance());
             } else if snapshot.is_reported && is_current {

@@ -636,3 +636,8 @@ fn declared_permission_names_its_agency_and_has_its_own_reason() {
     fixture.declare(send("agency/unknown"));
     assert_eq!(in_sync(&fixture.plan()).1, Reason::PermissionDiffers);
 }
+
+#[test]
+fn status_has_the_protocol_version_of_the_chain() {
+    assert_eq!(status(&Fixture::new().plan()).facts.protocol_version, Some(1));
+}
