@@ -37,11 +37,6 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8))]
     pub image_pull_secrets: Option<Vec<PullSecret>>,
-    /// Environment variables of the nodes' containers, each at most 1,024 bytes. The allowed names are `HTTP_PROXY`,
-    /// `HTTPS_PROXY`, `NO_PROXY`, `AWS_ROLE_ARN` and `AWS_ROLE_SESSION_NAME`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("maxProperties" = 32))]
-    pub env: BTreeMap<String, String>,
     /// The anti-affinity between the pods of a group's sealers. Defaults to `Preferred`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealers_apart: Option<Apart>,

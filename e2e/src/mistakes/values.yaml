@@ -116,7 +116,6 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
-    template.env: {usual: {NO_PROXY: .svc}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
@@ -166,7 +165,6 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
-    template.env: {usual: {NO_PROXY: .svc}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
@@ -295,7 +293,6 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
-    template.env: {usual: {NO_PROXY: .svc}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}

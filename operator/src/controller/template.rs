@@ -23,15 +23,6 @@ const RESERVED: [&str; 7] = [
 ];
 /// The maximum size of an annotation's value in a template. Each annotation is copied to about ten objects per node.
 const ANNOTATION_BYTES_MAX: usize = 1024;
-/// The environment variables that a template may set. None may load code, as `LD_PRELOAD` does, or name a file:
-/// `AWS_WEB_IDENTITY_TOKEN_FILE` could have the node's key sent to a server as a token.
-const VARIABLES: [&str; 5] = [
-    "HTTP_PROXY",
-    "HTTPS_PROXY",
-    "NO_PROXY",
-    "AWS_ROLE_ARN",
-    "AWS_ROLE_SESSION_NAME",
-];
 const NAME: &str = "up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
 
 /// Returns an object's effective `spec.template`: its own, merged over those of its parents. Invalid templates are
@@ -52,7 +43,6 @@ fn merge(base: Template, layer: Template) -> Template {
         tolerations: layer.tolerations.or(base.tolerations),
         priority_class_name: layer.priority_class_name.or(base.priority_class_name),
         image_pull_secrets: layer.image_pull_secrets.or(base.image_pull_secrets),
-        env: both(base.env, layer.env),
         sealers_apart: layer.sealers_apart.or(base.sealers_apart),
         egress: layer.egress.or(base.egress),
     }
@@ -65,7 +55,6 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
     check_labels("spec.template.labels", &template.labels)?;
     check_labels("spec.template.nodeSelector", &template.node_selector)?;
     check_annotations("spec.template.annotations", &template.annotations)?;
-    check_environment(&template.env)?;
     template.egress.iter().try_for_each(check_egress)?;
     template.tolerations.iter().flatten().try_for_each(check_toleration)
 }
@@ -92,23 +81,6 @@ fn check_labels(field: &str, map: &BTreeMap<String, String>) -> Outcome<()> {
         Some((key, value)) => Err(Hold::field(&format!("{field}[{key}]"), format!("{value:?}"), NAME)),
         None => Ok(()),
     }
-}
-
-fn check_environment(variables: &BTreeMap<String, String>) -> Outcome<()> {
-    let field = "spec.template.env";
-    for (name, value) in variables {
-        if !VARIABLES.contains(&name.as_str()) {
-            let found = format!("the name {:?}", format!("{name:.100}"));
-            return Err(Hold::field(field, found, &VARIABLES.join(", ")));
-        }
-        // The kubelet expands `$(NAME)`, which could copy a credential that a webhook has injected.
-        if value.contains("$(") || value.contains(char::is_control) {
-            let field = format!("{field}[{name}]");
-            return Err(Hold::field(&field, "'$(' or a control character", "plain text"));
-        }
-    }
-    // Values have the same size limit as those of annotations.
-    check_annotations(field, variables)
 }
 
 fn check_egress(egress: &Egress) -> Outcome<()> {
@@ -233,18 +205,6 @@ mod tests {
             assert!(!is_accepted(json!({"allow": [{"network": network}]})), "{network}");
         }
         assert!(!is_accepted(json!({"allow": [{}]})), "it would allow everything");
-    }
-
-    #[test]
-    fn environment_cannot_load_code_or_name_a_file() {
-        let is_accepted = |name: &str, value: &str| check(Some(&template(json!({"env": {name: value}})))).is_ok();
-        assert!(is_accepted("HTTPS_PROXY", "http://proxy.bank.example:3128"));
-        for name in ["LD_PRELOAD", "PATH", "SSL_CERT_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE"] {
-            assert!(!is_accepted(name, "/etc/althing/node.key"), "{name}");
-        }
-        for value in ["http://$(TOKEN).example", "a\0b", "x".repeat(1025).as_str()] {
-            assert!(!is_accepted("HTTPS_PROXY", value), "{value}");
-        }
     }
 
     #[test]

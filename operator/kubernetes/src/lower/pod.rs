@@ -210,8 +210,6 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     {
         variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
     }
-    let declared = node.builder.template.env.iter();
-    variables.extend(declared.map(|(name, value)| variable(name, value.clone())));
     variables
 }
 

@@ -161,11 +161,9 @@ fn narrowed_egress_lets_an_encrypted_node_reach_vault() {
 }
 
 #[test]
-fn pod_gets_its_environment_and_account_by_a_restart_and_no_api_token() {
-    let mut fixture = with_template(json!({"env": {"NO_PROXY": ".svc"}}));
+fn pod_gets_its_account_by_a_restart_and_no_api_token() {
+    let mut fixture = with_template(json!({}));
     let before = pod(&fixture, "node-0");
-    let variables = before["spec"]["containers"][0]["env"].as_array().unwrap();
-    assert!(variables.contains(&json!({"name": "NO_PROXY", "value": ".svc"})));
     let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
     spec.service_account_name = Some("cloud".to_owned());
     fixture.converge();
