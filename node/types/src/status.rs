@@ -34,7 +34,8 @@ pub struct NodeStatus {
     /// The external database of each group that has one and is not stopped, even if the group has not started yet.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub stores: BTreeMap<GroupId, StoreStatus>,
-    /// The backups of each running group, if the node takes backups.
+    /// The backups of each running group, if the node takes backups. A group that is not open has an entry only if its
+    /// last restore failed, with the cause in `error`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub backups: BTreeMap<GroupId, BackupStatus>,
     /// The state of disk encryption, or `None` if the node does not encrypt its disk.
