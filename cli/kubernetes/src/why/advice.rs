@@ -61,8 +61,9 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
     REASONS.into_iter().find(|known| known.as_str() == reason)
 }
 
-/// Every reason that can appear in an unhealthy status condition.
-const REASONS: [Reason; 67] = [
+/// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
+const REASONS: [Reason; 68] = [
+    Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,
     Reason::ConsensusStalled,
@@ -357,10 +358,13 @@ fn of(reason: Reason) -> Advice {
             "see whether an operator watches this namespace and reaches its pods",
             Operator,
         ),
+        Reason::PartlyApplied => (
+            "take the step that the message names, or remove the cause that it gives",
+            User,
+        ),
         Reason::Done
         | Reason::NotStalled
         | Reason::Suspended
-        | Reason::PartlyApplied
         | Reason::CertificatesCurrent
         | Reason::BackedUp
         | Reason::InSync
