@@ -23,7 +23,10 @@ pub fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    match runtime.block_on(crate::run(arguments)) {
+    let outcome = runtime.block_on(crate::run(arguments));
+    // Dropping the runtime would wait for interrupted reconciliations, which log a failure for each remaining object.
+    runtime.shutdown_background();
+    match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             error!("{error:#}");

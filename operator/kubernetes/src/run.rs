@@ -38,7 +38,7 @@ const READ_TIMEOUT_MARGIN: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 ///
-/// Fails if startup fails, the Lease is lost, etcd is restored from a backup, or the shutdown times out.
+/// Fails if startup fails, the Lease is lost, or etcd is restored from a backup.
 pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate()).context("listen for SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("listen for SIGINT")?;
@@ -61,13 +61,15 @@ pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
         _ = interrupt.recv() => info!("SIGINT: stopping"),
     }
     stop.cancel();
-    match tokio::time::timeout(GRACE, work).await {
-        Ok(watch_exit) => watch_exit,
-        Err(_) => bail!(
+    // A large namespace can take longer than any grace period, and interrupting it is safe, so this is not a failure.
+    // The Lease is then left to expire, because a write may still be on its way.
+    tokio::time::timeout(GRACE, work).await.unwrap_or_else(|_| {
+        warn!(
             "work in progress did not finish within {} s; it is repeated at the next start",
             GRACE.as_secs()
-        ),
-    }
+        );
+        Ok(())
+    })
 }
 
 async fn client(watch_seconds: u32) -> anyhow::Result<Client> {
