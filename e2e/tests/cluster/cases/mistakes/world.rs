@@ -22,7 +22,8 @@ const CALM: Duration = Duration::from_millis(600);
 /// The same where something is being done: a pod that starts changes nothing for seconds.
 const UNDER_WAY: Duration = Duration::from_secs(30);
 /// How long something may go on changing.
-const RESTLESS: Duration = Duration::from_secs(120);
+/// One edit can restart five nodes in turn, and each takes up to half a minute on a busy machine.
+const RESTLESS: Duration = Duration::from_secs(300);
 /// The agency and the node of somebody else's.
 pub(super) const STRANGERS: [&str; 2] = ["agency-b", "node-b"];
 /// The longest wait before looking again. Versions show every write between two looks, and a look lists thirteen kinds.
