@@ -375,7 +375,7 @@ spec:
                   egress:
                     description: |-
                       Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
-                      their external databases and the destinations in `allow`. A change restarts no node.
+                      their external databases, S3, Vault and the destinations in `allow`. A change restarts no node.
                     nullable: true
                     properties:
                       allow:
@@ -399,7 +399,9 @@ spec:
                               nullable: true
                               type: string
                             port:
-                              description: The destination's TCP port. If unset, all ports and protocols are allowed.
+                              description: |-
+                                The destination's TCP port. Behind a Service, this is the port of the pods (`targetPort`).
+                                If unset, all ports and protocols are allowed.
                               format: int32
                               maximum: 65535.0
                               minimum: 1.0

@@ -135,7 +135,7 @@ spec:
                   endpointsSecretName:
                     description: |-
                       The Secret whose key `urls` holds the addresses of JSON-RPC endpoints, one on each line. On Kubernetes it needs the label
-                      `althing.dev/endpoints-of`, whose value is the name of the Bridge. `althing up` reads it from the manifests.
+                      `althing.dev/secret-of` with the value `bridge.NAME`. `althing up` reads it from the manifests.
                     maxLength: 253
                     minLength: 1
                     nullable: true

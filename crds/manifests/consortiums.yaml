@@ -67,6 +67,15 @@ spec:
                 maximum: 274877906942.0
                 minimum: 1.0
                 type: integer
+              completedRestore:
+                description: |-
+                  Completes the restore with this id, which `kubectl althing restore` prints. Set it after all manifests have been
+                  applied. Keys that are still missing are then generated, and Groups that are created later start at block 0. It
+                  has no effect on any other restore.
+                maxLength: 16
+                minLength: 1
+                nullable: true
+                type: string
               cryptography:
                 default: Standard
                 description: |-
@@ -123,8 +132,8 @@ spec:
                     x-kubernetes-list-type: map
                   managed:
                     description: |-
-                      Makes the operator generate the key and certificate of the consortium's root CA. Mutually exclusive with
-                      `secretName`.
+                      Makes the operator generate the key and certificate of the consortium's root CA. To move to your own key, add
+                      `secretName`, whose key signs once every node trusts it, and then remove this field.
                     nullable: true
                     properties:
                       keys:
@@ -165,8 +174,8 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: exactly one of managed and secretName must be given
-                  rule: has(self.managed) != has(self.secretName)
+                - message: at least one of managed and secretName must be given
+                  rule: has(self.managed) || has(self.secretName)
               revocations:
                 description: |-
                   The list of revoked nodes, agencies and certificates, signed by the consortium's root CA. Entries cannot be
@@ -245,7 +254,7 @@ spec:
                   egress:
                     description: |-
                       Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
-                      their external databases and the destinations in `allow`. A change restarts no node.
+                      their external databases, S3, Vault and the destinations in `allow`. A change restarts no node.
                     nullable: true
                     properties:
                       allow:
@@ -269,7 +278,9 @@ spec:
                               nullable: true
                               type: string
                             port:
-                              description: The destination's TCP port. If unset, all ports and protocols are allowed.
+                              description: |-
+                                The destination's TCP port. Behind a Service, this is the port of the pods (`targetPort`).
+                                If unset, all ports and protocols are allowed.
                               format: int32
                               maximum: 65535.0
                               minimum: 1.0
@@ -391,9 +402,10 @@ spec:
                     default: []
                     description: |-
                       The trusted root CA certificates in PEM, in addition to that of `spec.registrar`. There are several during a
-                      rollover.
+                      rollover. Nodes trust only the first certificate of each entry. Its issuers may follow it, and are added to the
+                      `ca.crt` of applications.
                     items:
-                      maxLength: 8192
+                      maxLength: 16384
                       minLength: 64
                       type: string
                     maxItems: 8
@@ -446,8 +458,8 @@ spec:
               rule: self.chainId == oldSelf.chainId
             - message: "spec.cryptography is immutable: every key and hash depends on it"
               rule: self.cryptography == oldSelf.cryptography
-            - message: "spec.registrar: the chain key cannot move between managed and secretName"
-              rule: "!has(self.registrar) || !has(oldSelf.registrar) || has(self.registrar.managed) == has(oldSelf.registrar.managed)"
+            - message: "spec.registrar: the chain key moves between managed and secretName by a rollover. First give both fields, then wait until the Consortium is InSync, then remove the old field (docs/operations/rotate.md)"
+              rule: "!has(self.registrar) || !has(oldSelf.registrar) || (has(self.registrar.managed) && has(oldSelf.registrar.managed)) || (has(self.registrar.secretName) && has(oldSelf.registrar.secretName))"
             - message: "spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"
               rule: "!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())"
             - message: "spec.revocations: the list cannot be removed, and its sequence never falls"
@@ -474,6 +486,24 @@ spec:
                 format: date-time
                 nullable: true
                 type: string
+              completedRestore:
+                description: The namespace's last restore, once `spec.completedRestore` has named it.
+                nullable: true
+                properties:
+                  id:
+                    description: The id of the restore.
+                    maxLength: 16
+                    type: string
+                  newGroupsAfter:
+                    description: >-
+                      Groups that are created after this time are new. All others may have had blocks
+                      before the restore.
+                    format: date-time
+                    type: string
+                required:
+                - id
+                - newGroupsAfter
+                type: object
               conditions:
                 description: |-
                   The conditions of the consortium. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
@@ -598,10 +628,10 @@ spec:
                 type: object
               trusted:
                 description: |-
-                  All trusted root CA certificates in PEM, the issuing one first. Other namespaces copy them into
-                  `spec.trust.certificates`.
+                  All trusted root CA certificates in PEM, the issuing one first. Each is followed by its issuers, if it has any.
+                  Other namespaces copy the entries into `spec.trust.certificates`.
                 items:
-                  maxLength: 8192
+                  maxLength: 16384
                   type: string
                 maxItems: 16
                 type: array

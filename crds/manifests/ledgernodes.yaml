@@ -140,7 +140,7 @@ spec:
                     description: |-
                       The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups. For S3
                       the Secret also holds `access-key-id`, `secret-access-key` and, for a private CA, `ca.crt`. On Kubernetes it
-                      needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
+                      needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -192,7 +192,7 @@ spec:
                     description: |-
                       The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
                       rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
-                      Kubernetes it needs the label `althing.dev/secret-of`, whose value is the name of the Node or of its Agency.
+                      Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
                       `althing up` reads it from the manifests.
                     maxLength: 253
                     minLength: 1
@@ -350,14 +350,39 @@ spec:
                     type: integer
                   service:
                     description: >-
-                      The type of the Service. Defaults to `ClusterIP`, which only the cluster itself
-                      can reach.
-                    enum:
-                    - ClusterIP
-                    - NodePort
-                    - LoadBalancer
+                      The Service through which other agencies reach the node. Ignored by `althing
+                      up`.
                     nullable: true
-                    type: string
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: |-
+                          Annotations of this Service only, such as the settings of a load balancer. They override those of
+                          `spec.template`. A change restarts no node.
+                        maxProperties: 32
+                        type: object
+                      sourceRanges:
+                        description: |-
+                          The networks from which the load balancer accepts peers, such as `192.0.2.0/24`. If empty, it accepts all.
+                          Requires the type `LoadBalancer`. A change restarts no node.
+                        items:
+                          maxLength: 43
+                          minLength: 4
+                          type: string
+                        maxItems: 64
+                        type: array
+                      type:
+                        description: >-
+                          The type of the Service. Defaults to `ClusterIP`, which only the cluster itself
+                          can reach.
+                        enum:
+                        - ClusterIP
+                        - NodePort
+                        - LoadBalancer
+                        nullable: true
+                        type: string
+                    type: object
                 type: object
               resources:
                 description: |-
@@ -511,6 +536,16 @@ spec:
                     nullable: true
                     type: integer
                 type: object
+              serviceAccountName:
+                description: |-
+                  An existing ServiceAccount for the node's pod, such as one with a cloud identity. It needs the label
+                  `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. Defaults to an account that the
+                  operator creates. A change causes a rolling restart. Ignored by `althing up`.
+                maxLength: 253
+                minLength: 1
+                nullable: true
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                type: string
               settings:
                 additionalProperties:
                   type: string
@@ -551,7 +586,7 @@ spec:
                         description: |-
                           The name of the Secret whose key `uri` holds the database's connection URI, including user and password. The
                           optional key `client.pem` holds a client certificate and its private key. On Kubernetes the Secret needs the
-                          label `althing.dev/store-of`, whose value is the name of the Node. `althing up` reads it from the manifests.
+                          label `althing.dev/secret-of` with the value `node.NAME`. `althing up` reads it from the manifests.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -585,6 +620,16 @@ spec:
                     minimum: 16.0
                     nullable: true
                     type: integer
+                  maxSize:
+                    description: |-
+                      The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. By default
+                      the volume grows only with `size`, which this field does not limit. It has no effect with an external database
+                      or with `althing up`.
+                    maxLength: 32
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
+                    type: string
                   restored:
                     description: |-
                       The number of times that the external database was restored from a backup. Raise it by one before the node uses
@@ -669,7 +714,7 @@ spec:
                   egress:
                     description: |-
                       Restricts outgoing traffic with a NetworkPolicy. If set, even to `{}`, pods may reach only DNS, their peers,
-                      their external databases and the destinations in `allow`. A change restarts no node.
+                      their external databases, S3, Vault and the destinations in `allow`. A change restarts no node.
                     nullable: true
                     properties:
                       allow:
@@ -693,7 +738,9 @@ spec:
                               nullable: true
                               type: string
                             port:
-                              description: The destination's TCP port. If unset, all ports and protocols are allowed.
+                              description: |-
+                                The destination's TCP port. Behind a Service, this is the port of the pods (`targetPort`).
+                                If unset, all ports and protocols are allowed.
                               format: int32
                               maximum: 65535.0
                               minimum: 1.0
@@ -819,6 +866,8 @@ spec:
               rule: "!has(self.external) || !has(self.suspend)"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
+            - message: "spec.external excludes spec.serviceAccountName: the node has no pod here"
+              rule: "!has(self.external) || !has(self.serviceAccountName)"
             - message: "spec.external excludes spec.encryption: only its own agency has the node's disk"
               rule: "!has(self.external) || !has(self.encryption)"
             - message: "spec.external excludes spec.backup: only its own agency has the node's ledgers"
@@ -888,7 +937,7 @@ spec:
               conditions:
                 description: |-
                   The conditions of the node. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-                  RestartPending, Suspended and CrashLoop.
+                  RestartPending, Suspended, CrashLoop and LedgersBackedUp.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API

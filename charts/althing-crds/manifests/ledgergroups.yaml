@@ -24,6 +24,10 @@ spec:
       jsonPath: .spec.genesis.consensus.type
       name: Consensus
       type: string
+    - description: The protocol version in force on the chain
+      jsonPath: .status.protocolVersion
+      name: Protocol
+      type: integer
     - description: The number of sealers that can fail without stopping the group
       jsonPath: .status.faultsTolerated
       name: Faults tolerated
@@ -626,6 +630,14 @@ spec:
                       that serve the group. Ignored by `althing up`.
                     nullable: true
                     properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: |-
+                          Annotations of this Service only, such as the settings of a load balancer. They override those of
+                          `spec.template`. A change restarts no node.
+                        maxProperties: 32
+                        type: object
                       clientNamespaces:
                         description: "Other namespaces from which pods with the label `althing.dev/client: \"true\"` may connect."
                         items:
@@ -636,9 +648,9 @@ spec:
                         maxItems: 64
                         type: array
                       clientNetworks:
-                        description: >-
-                          Networks outside the cluster from which clients may connect, such as
-                          `192.0.2.0/24`.
+                        description: |-
+                          Networks outside the cluster from which clients may connect, such as `192.0.2.0/24`. They are also the source
+                          ranges of a load balancer.
                         items:
                           maxLength: 43
                           pattern: >-
@@ -676,6 +688,15 @@ spec:
                       value`, such as `tx_pool.limit: "150000"`.
                     maxProperties: 64
                     type: object
+                  startAtBlock0:
+                    description: |-
+                      Lets the group start at block 0 after the restore with this id, which `kubectl althing restore` prints. If the
+                      group did have blocks, that forks it. It has no effect once a block of the group is known, or on any other
+                      restore.
+                    maxLength: 16
+                    minLength: 1
+                    nullable: true
+                    type: string
                 type: object
               recovery:
                 description: |-
@@ -928,6 +949,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - permission
                 x-kubernetes-list-type: map
+              protocolVersion:
+                description: |-
+                  The protocol version in force on the chain. Absent until a node of this namespace has reported the state of the
+                  chain.
+                format: int32
+                nullable: true
+                type: integer
               requests:
                 description: |-
                   The signed requests for node roles or a committee seat by this namespace's agencies that cannot vote themselves.

@@ -238,6 +238,14 @@ spec:
           annotations:
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
             description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
+        - alert: AlthingNotBackedUp
+          expr: max by (namespace, kind, name) (althing_object_condition{type="LedgersBackedUp"}) == 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} is not backed up"
+            description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n {{ $labels.namespace }}` names the cause. See docs/operations/alerts.md#althingnotbackedup"
         - alert: AlthingBackupOverdue
           expr: |
             max by (namespace, consortium, agency, node, group) (althing_backup_age_seconds)
