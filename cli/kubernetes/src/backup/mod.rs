@@ -127,9 +127,11 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
         conflicts.join(", ")
     );
     let incomplete = "the restore is incomplete; remove the cause and run it again";
-    let id = store
-        .open_restore(is_rebuilding(&missing, &existing) && !options.dry_run)
-        .await?;
+    let id = if is_rebuilding(&missing, &existing) && !options.dry_run {
+        Some(store.begin_restore().await?)
+    } else {
+        store.open_restore().await?
+    };
     let mut replaced = vec![];
     for (item, certificate) in unused {
         if !options.dry_run {
@@ -217,29 +219,31 @@ impl Store {
         found.map(|object| item(wanted.kind, &object)).transpose()
     }
 
-    /// Returns the id of the namespace's open restore. If there is none and `is_needed`, records a new one.
-    async fn open_restore(&self, is_needed: bool) -> anyhow::Result<Option<String>> {
+    /// Records a restore and returns its id. The id is always new, even if the last restore is still open: Git may have
+    /// decisions with that id, which were made before the present loss.
+    async fn begin_restore(&self) -> anyhow::Result<String> {
         let mut random = [0_u8; 4];
         with_entropy(|fill| fill(&mut random))?;
         // The prefix keeps YAML from reading the id as a number.
         let id = format!("r-{:08x}", u32::from_be_bytes(random));
         let record = Item::restore_record(&id);
-        let former = self.get(&record).await?;
-        if let Some(former) = former.as_ref().and_then(Item::restore_id) {
-            let api = Api::<Consortium>::namespaced(self.client.clone(), &self.namespace);
-            let consortiums = list_if_defined(&api, "Consortiums").await?;
-            if !consortiums.iter().any(|it| completes(it, former)) {
-                return Ok(Some(former.to_owned()));
-            }
-        }
-        if !is_needed {
-            return Ok(None);
-        }
-        match former {
+        match self.get(&record).await? {
             Some(_) => self.replace(&record).await?,
             None => self.create(&record, false).await?,
         }
-        Ok(Some(id))
+        Ok(id)
+    }
+
+    /// Returns the id of the namespace's last restore, unless a Consortium has completed it.
+    async fn open_restore(&self) -> anyhow::Result<Option<String>> {
+        let record = self.get(&Item::restore_record("")).await?;
+        let Some(id) = record.as_ref().and_then(Item::restore_id) else {
+            return Ok(None);
+        };
+        let api = Api::<Consortium>::namespaced(self.client.clone(), &self.namespace);
+        let consortiums = list_if_defined(&api, "Consortiums").await?;
+        let is_open = !consortiums.iter().any(|it| completes(it, id));
+        Ok(is_open.then(|| id.to_owned()))
     }
 
     /// Deletes the CertificateRequests of a Certificate. cert-manager issues a new key if the one in the Secret differs from
