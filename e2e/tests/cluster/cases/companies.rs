@@ -6,10 +6,11 @@ use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::consortium::{CONVERGENCE, delete_kept, gone, ledger, manifests, node_id, whole};
+use super::consortium::{CONVERGENCE, bare, delete_kept, gone, ledger, manifests, node_id, whole};
 use super::kubectl::Plugin;
 use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, two_agencies};
 
+const RESTORE: &str = "configmap/althing.restore";
 const REMOVED: &str = "has removed node-2 with the votes of agency-a,";
 
 pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> anyhow::Result<()> {
@@ -99,10 +100,10 @@ async fn doctor_says(home: &Home, words: &str) -> anyhow::Result<()> {
 
 pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> anyhow::Result<()> {
     let mut namespaces = vec![case.namespace().to_owned()];
-    for suffix in ["git", "keys", "other"] {
+    for suffix in ["git", "keys", "other", "copy"] {
         namespaces.push(case.another_namespace(suffix).await?);
     }
-    let [git_first, keys_first, other] = [1, 2, 3].map(|index| case.within(&namespaces[index]));
+    let [git_first, keys_first, other, copy] = [1, 2, 3, 4].map(|index| case.within(&namespaces[index]));
     let operator = Operator::start_with(
         &case,
         Options {
@@ -153,10 +154,13 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     for place in [&git_first, &keys_first] {
         succeeds(&Plugin::new(place)?, &restore).await?;
     }
-    let record = keys_first.get("configmap/althing.restore").await?.unwrap_or_default();
-    let id = record["data"]["id"].as_str().context("the restore has no id")?;
+    let first_id = restore_id(&keys_first).await?;
     let repeated = succeeds(&Plugin::new(&keys_first)?, &restore).await?;
-    ensure!(repeated.contains(id), "{repeated}");
+    ensure!(repeated.contains(&first_id), "{repeated}");
+    keys_first.kubectl(&["delete", "configmap/node-0-config"]).await?;
+    let rebuilt = succeeds(&Plugin::new(&keys_first)?, &restore).await?;
+    let id = restore_id(&keys_first).await?;
+    ensure!(id != first_id && rebuilt.contains(&id), "{rebuilt}");
     keys_first.apply(&git).await?;
     // A group starts at block 0 again only by its committee's word, or by a decision in its spec.
     let recover = ["recover", "group-1", "--restored", "--sealers=node-0", "--as=agency-a"];
@@ -195,7 +199,63 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     let refused = Plugin::new(&other)?.run(&restore).await?;
     ensure!(refused.err.contains("nothing was restored"), "{refused:?}");
     ensure!(identities(&other).await? != before);
+
+    // Another tool copies the keys, and the record of an earlier restore.
+    let plain = folder.path().join("plain").display().to_string();
+    let decrypt = ["-d", "-i", &identity, "-o", &plain, &file];
+    althing_e2e::run(Command::new("age").args(decrypt), CONVERGENCE).await?;
+    copy.kubectl(&["create", "-f", &plain]).await?;
+    let mut record = bare(keys_first.get(RESTORE).await?.context(RESTORE)?);
+    record["metadata"]["namespace"] = json!(copy.namespace());
+    copy.apply(&record.to_string()).await?;
+    copy.apply(&git).await?;
+    has_checkpoint(&copy).await?;
+    ensure!(restore_id(&copy).await? != id, "the copy has kept the id");
+    ensure!(restore_id(&keys_first).await? == id, "the printed id was replaced");
+
+    checkpoint_returns_when_all_nodes_are_lost(&other).await?;
     operator.stop().await
+}
+
+async fn checkpoint_returns_when_all_nodes_are_lost(case: &Case) -> anyhow::Result<()> {
+    ledger(case, 1).advance(CONVERGENCE).await?;
+    case.eventually("the first block to be recorded", CONVERGENCE, || async {
+        let record = case.get("configmap/group-1-genesis").await?.unwrap_or_default();
+        ensure!(record["metadata"]["annotations"]["althing.dev/started"] == "true");
+        Ok(())
+    })
+    .await?;
+    let claim = "persistentvolumeclaim/node-0-data";
+    delete_kept(case, "ledgernode/node-0").await?;
+    delete_kept(case, claim).await?;
+    for object in ["configmap/node-0-config", claim] {
+        gone(case, object, CONVERGENCE).await?;
+    }
+    case.apply(&manifests(1)).await?;
+    has_checkpoint(case).await?;
+    ensure!(case.get(RESTORE).await?.is_none(), "the namespace counts as a copy");
+    Ok(())
+}
+
+/// Waits until the operator has configured node-0 for group 1, and requires a checkpoint file in the same write.
+async fn has_checkpoint(case: &Case) -> anyhow::Result<()> {
+    let files = case.eventually("node-0 to get group 1", CONVERGENCE, || async {
+        let files = case.get("configmap/node-0-config").await?.unwrap_or_default();
+        ensure!(files["data"]["config.ini"].is_string() && files["data"]["group.1.genesis"].is_string());
+        Ok(files)
+    });
+    let files = files.await?;
+    ensure!(
+        files["data"]["group.1.checkpoint"].is_string(),
+        "group 1 may start at block 0"
+    );
+    Ok(())
+}
+
+async fn restore_id(case: &Case) -> anyhow::Result<String> {
+    let record = case.get(RESTORE).await?.unwrap_or_default();
+    let id = record["data"]["id"].as_str().context("the restore has no id")?;
+    Ok(id.to_owned())
 }
 
 /// Issue 60, fault 3. B joins a group of A, and its folder lacks the entry that made its node a member.
