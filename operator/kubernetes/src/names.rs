@@ -77,6 +77,10 @@ pub mod annotation {
     /// The annotation that a user sets to `true` on a deleted group's genesis ConfigMap, to make the namespace's nodes
     /// leave that group.
     pub const ENDED: &str = "althing.dev/ended";
+    /// The annotation that is `true` on a genesis ConfigMap once a node has reported a block of that group.
+    pub const STARTED: &str = "althing.dev/started";
+    /// The annotation that records an object's own UID. An object with another UID is a copy.
+    pub const UID: &str = "althing.dev/uid";
     /// The annotation on a node's ConfigMap that records the Node's last accepted spec.
     pub const ACCEPTED: &str = "althing.dev/accepted";
     /// The annotation on a node's PersistentVolumeClaim that records the requested storage class. The claim's spec does
@@ -116,7 +120,7 @@ pub const ATTESTATIONS_FILE: &str = "attestations.json";
 pub const SPEC_FILE: &str = "spec.json";
 /// The ConfigMap entry that holds an agency's signed bundle of certificates and addresses, which nodes gossip.
 pub const BUNDLE_FILE: &str = "bundle.json";
-/// The name of the ConfigMap in which `kubectl althing restore` records the namespace's last restore.
+/// The name of the ConfigMap that records the namespace's last restore.
 pub const RESTORE_RECORD: &str = "althing.restore";
 /// The entry of [`RESTORE_RECORD`] that holds the id of the restore.
 pub const RESTORE_ID: &str = "id";

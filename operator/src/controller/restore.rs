@@ -1,6 +1,7 @@
 //! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
 //!
-//! `kubectl althing restore` records a new id in the namespace. That restore is *open* until a Consortium names the id in
+//! `kubectl althing restore` records a new id in the namespace, and so does an operator that finds copied keys.
+//! That restore is *open* until a Consortium names the id in
 //! `spec.completedRestore`. Until then, any manifest may describe something that existed before the namespace was lost.
 
 use althing_crds::HAS_BACKUP_ANNOTATION;
@@ -43,6 +44,11 @@ pub(crate) fn is_awaited(ctx: &Context<'_>) -> bool {
     };
     let mut identities = ctx.observed.identities.iter();
     has_backup(ctx.manifests) && !identities.any(|(identity, found)| found.key.public().is_some() && is_own(identity))
+}
+
+/// Formats random bytes as the id of a restore. The prefix keeps YAML from reading it as a number.
+pub fn format_id(random: [u8; 4]) -> String {
+    format!("r-{:08x}", u32::from_be_bytes(random))
 }
 
 /// Returns the id of the namespace's restore while it is open.

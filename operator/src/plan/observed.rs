@@ -41,8 +41,8 @@ pub struct Observed {
     pub genesis_budget: Option<usize>,
     /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
-    /// The groups that a node may have run, even if its folder has since been lost. They are recorded only on a single
-    /// machine.
+    /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the
+    /// groups of which a node has ever reported a block.
     pub started: BTreeSet<GroupName>,
     /// The id of the last restore of the namespace's keys, if there was one ([`crate::controller::restore`]).
     pub restore: Option<String>,

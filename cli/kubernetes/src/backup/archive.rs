@@ -56,6 +56,8 @@ pub(super) enum Kind {
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Metadata {
     pub name: String,
+    #[serde(default, skip_serializing)]
+    uid: String,
     #[serde(default)]
     labels: BTreeMap<String, String>,
     #[serde(default)]
@@ -84,6 +86,7 @@ impl Item {
             kind: Kind::ConfigMap,
             metadata: Metadata {
                 name: names::RESTORE_RECORD.to_owned(),
+                uid: String::new(),
                 labels: [(label::MANAGED_BY.to_owned(), label::ALTHING.to_owned())].into(),
                 annotations: BTreeMap::new(),
             },
@@ -93,8 +96,18 @@ impl Item {
         }
     }
 
+    /// Returns the id in the record of a restore, unless the record is a copy, whose id the operator will replace.
     pub(super) fn restore_id(&self) -> Option<&str> {
-        self.data.get(names::RESTORE_ID).map(String::as_str)
+        let id = self.data.get(names::RESTORE_ID)?;
+        let recorded = self.metadata.annotations.get(annotation::UID);
+        recorded
+            .is_none_or(|uid| *uid == self.metadata.uid)
+            .then_some(id.as_str())
+    }
+
+    /// Removes the annotation by which the operator would notice a copy, and open a second restore.
+    pub(super) fn forget_uid(&mut self) {
+        self.metadata.annotations.remove(annotation::UID);
     }
 
     /// Returns the Consortium or Agency whose key is in this Secret, if it is a pair from an outside issuer.

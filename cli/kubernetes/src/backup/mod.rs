@@ -15,7 +15,7 @@ use althing_cli::terminal::output::{self, Format};
 use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_crds::v1alpha1::Consortium;
 use althing_kubernetes::names::{MANAGER, label};
-use althing_operator::controller::restore::{completes, has_backup, how_to_complete};
+use althing_operator::controller::restore::{completes, format_id, has_backup, how_to_complete};
 use althing_operator::edge::entropy::with_entropy;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
@@ -96,6 +96,7 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
     let mut archive = read().with_context(|| format!("read {}", options.file.display()))?;
     archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
+    archive.items.iter_mut().for_each(Item::forget_uid);
     // An issuer's pairs come first: once the other objects exist, the operator uses whichever pair it finds.
     archive.items.sort_by_key(|item| item.authority().is_none());
     let store = Store::connect(target).await?;
@@ -224,8 +225,7 @@ impl Store {
     async fn begin_restore(&self) -> anyhow::Result<String> {
         let mut random = [0_u8; 4];
         with_entropy(|fill| fill(&mut random))?;
-        // The prefix keeps YAML from reading the id as a number.
-        let id = format!("r-{:08x}", u32::from_be_bytes(random));
+        let id = format_id(random);
         let record = Item::restore_record(&id);
         match self.get(&record).await? {
             Some(_) => self.replace(&record).await?,

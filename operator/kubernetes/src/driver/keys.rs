@@ -32,7 +32,7 @@ use crate::secrets::SdkDigests;
 type Data = BTreeMap<&'static str, String>;
 
 /// The delay before a failed patch of a key Secret is retried.
-const RETRY: Duration = Duration::from_secs(5);
+pub(super) const RETRY: Duration = Duration::from_secs(5);
 
 /// Patches the private key Secrets whose metadata is out of date, or whose configuration and certificate files for
 /// client SDKs are. Returns the number of patched Secrets.

@@ -6,7 +6,7 @@
 //! transactions (`votes`), enlarges volumes (`growth`) and writes the statuses (`statuses`).
 //!
 //! `round` and `replacement` decide, without I/O, what to write and which pods to delete. `backoff` delays retries.
-//! `polling` queries the nodes in the background.
+//! `polling` queries the nodes in the background. `history` notices a copied namespace, and records first blocks.
 
 mod admission;
 mod agents;
@@ -19,6 +19,7 @@ mod endpoints;
 mod failures;
 mod given;
 mod growth;
+mod history;
 mod keys;
 mod pods;
 mod polling;

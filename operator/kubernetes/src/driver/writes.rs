@@ -12,23 +12,24 @@ use tracing::{debug, info, warn};
 use super::backoff_key::BackoffKey;
 use super::context::Context;
 use super::failures::failure_status;
-use super::keys;
 use super::round::{Round, Turn, batches, open_budgets};
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
+use super::{history, keys};
 use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
-use crate::child::{Child, ChildKind};
+use crate::child::Child;
 use crate::diff::{self, Apply, Deviation, Effect, LiveChildren, Writes};
 use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
-use crate::names::{RESTORE_RECORD, label};
 
 impl Reconciliation<'_> {
     /// Performs the next writes that the plan in `snapshot` requires. Returns `None` if anything was written, in which
     /// case the caller must take a new snapshot and plan again. Otherwise returns the desired Kubernetes objects.
     pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Result<Option<Vec<Child>>, WriteError> {
-        check_restore_is_seen(self.context, self.namespace.as_str(), snapshot).await?;
+        if history::open_restore(self.context, self.namespace.as_str(), snapshot).await? {
+            return Ok(None);
+        }
         let live = &snapshot.state.live;
         let open_budgets = open_budgets(snapshot, &self.incomplete);
         let lowering = LoweringContext {
@@ -202,31 +203,6 @@ impl Reconciliation<'_> {
         self.backoff.retain(|key| !key.is_child() || pending.contains(key));
         written
     }
-}
-
-/// Fails if the plan creates a key or a genesis without knowing that the namespace was restored. Keys are read by name, so
-/// a snapshot can have the restored keys before the watch has delivered the record of the restore.
-async fn check_restore_is_seen(
-    context: &Context,
-    namespace: &str,
-    snapshot: &NamespaceSnapshot,
-) -> Result<(), WriteError> {
-    let is_irreversible = |step: &Step| matches!(step, Step::CreateKey(_) | Step::RecordGenesis(_));
-    if snapshot.state.observed.restore.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
-        return Ok(());
-    }
-    let target = Target::of(Kind::Child(ChildKind::ConfigMap));
-    if !context.writer.exists(namespace, &target, RESTORE_RECORD).await? {
-        return Ok(());
-    }
-    Err(WriteError::Conflict {
-        what: format!("read ConfigMap {RESTORE_RECORD}"),
-        why: format!(
-            "the watch does not show it yet; it needs the label {}={}",
-            label::MANAGED_BY,
-            label::ALTHING
-        ),
-    })
 }
 
 async fn apply_one(

@@ -82,12 +82,12 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         machines: pods.machines(),
         unresponsive: input.poll.unresponsive.clone(),
         unconfirmed: pods.unconfirmed(),
-        ended: ended(input.objects),
+        ended: annotated_groups(input.objects, names::annotation::ENDED),
         keeps_group_files: false,
         // The driver fills this in from the memory budget.
         genesis_budget: None,
         orphaned_ledgers: BTreeSet::new(),
-        started: BTreeSet::new(),
+        started: annotated_groups(input.objects, names::annotation::STARTED),
         restore: restore(input.objects),
         opening: BTreeSet::new(),
         checkpoint_reports: BTreeMap::new(),
@@ -185,15 +185,15 @@ pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
 }
 
-/// Returns the groups whose genesis ConfigMap is annotated with `althing.dev/ended=true`, which makes nodes leave them.
-fn ended(objects: &NamespaceObjects) -> BTreeSet<GroupName> {
-    let ended = |name: &str| {
+/// Returns the groups whose genesis ConfigMap has `annotation` set to `true`.
+fn annotated_groups(objects: &NamespaceObjects, annotation: &str) -> BTreeSet<GroupName> {
+    let annotated = |name: &str| {
         let group = GroupName::new(name.strip_suffix("-genesis")?).ok()?;
         let record = child(objects, ChildKind::ConfigMap, name)?;
         let annotations = record.pointer("/metadata/annotations")?;
-        (annotations.get(names::annotation::ENDED)? == "true").then_some(group)
+        (annotations.get(annotation)? == "true").then_some(group)
     };
-    children(objects, ChildKind::ConfigMap).filter_map(ended).collect()
+    children(objects, ChildKind::ConfigMap).filter_map(annotated).collect()
 }
 
 /// Returns the recorded last accepted spec of each manifest, as JSON text.

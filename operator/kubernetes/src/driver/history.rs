@@ -1,0 +1,211 @@
+//! Keeps the annotations that stop a group from starting at block 0 again (ADR 0042).
+//!
+//! The keys of the Consortium and the Agencies, the genesis records and the record of a restore are annotated with their own
+//! UIDs. The API server gives a copy another UID, so the operator notices a restore by any tool. A genesis record is also
+//! annotated when its group has had a block.
+
+use std::collections::BTreeSet;
+
+use alloy_primitives::keccak256;
+use althing_operator::controller::restore::format_id;
+use althing_operator::plan::{GenesisRecord, Step};
+use althing_operator::status::ObjectRef;
+use serde_json::{Value, json};
+use tracing::warn;
+
+use super::context::Context;
+use super::keys::RETRY;
+use super::snapshot::NamespaceSnapshot;
+use crate::apply::{CreateOutcome, Target, WriteError};
+use crate::child::ChildKind;
+use crate::diff::LiveChild;
+use crate::metrics::Failure;
+use crate::names::{self, RESTORE_ID, RESTORE_RECORD, annotation, label};
+
+/// Opens a restore if the namespace is a copy. Returns whether it did, in which case the snapshot's plan must not be used.
+pub(super) async fn open_restore(
+    context: &Context,
+    namespace: &str,
+    snapshot: &NamespaceSnapshot,
+) -> Result<bool, WriteError> {
+    check_restore_is_seen(context, namespace, snapshot).await?;
+    let record = find(snapshot, ChildKind::ConfigMap, RESTORE_RECORD);
+    let witnesses = witnesses(snapshot);
+    // Keys are read by name, so the plan can use one before the watch has delivered its annotations.
+    if record.is_none()
+        && witnesses.is_empty()
+        && let Some(key) = keys(snapshot).next()
+    {
+        return Err(unseen(ChildKind::Secret, key));
+    }
+    let Some(id) = new_restore_id(record, &witnesses) else {
+        return Ok(false);
+    };
+    let target = Target::of(ChildKind::ConfigMap.into());
+    if let Some(record) = record {
+        let mut patch = patch(record, &json!({annotation::UID: null}));
+        patch["data"] = json!({RESTORE_ID: id});
+        context.writer.merge(namespace, &target, RESTORE_RECORD, &patch).await?;
+    } else {
+        let metadata = json!({"name": RESTORE_RECORD, "labels": {label::MANAGED_BY: label::ALTHING}});
+        let body = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {RESTORE_ID: id}});
+        if context.writer.create(namespace, &target, &body).await? == CreateOutcome::AlreadyExists {
+            return Err(unseen(ChildKind::ConfigMap, RESTORE_RECORD));
+        }
+    }
+    context.metrics.count_write();
+    warn!(%namespace, "the keys or records are copies, so restore {id} is open (docs/operations/backup.md)");
+    Ok(true)
+}
+
+/// Fails if the plan creates a key or a genesis without knowing that the namespace was restored. Keys are read by name, so
+/// a snapshot can have the restored keys before the watch has delivered the record of the restore.
+async fn check_restore_is_seen(
+    context: &Context,
+    namespace: &str,
+    snapshot: &NamespaceSnapshot,
+) -> Result<(), WriteError> {
+    let is_irreversible = |step: &Step| matches!(step, Step::CreateKey(_) | Step::RecordGenesis(_));
+    if snapshot.state.observed.restore.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
+        return Ok(());
+    }
+    let target = Target::of(ChildKind::ConfigMap.into());
+    if !context.writer.exists(namespace, &target, RESTORE_RECORD).await? {
+        return Ok(());
+    }
+    Err(unseen(ChildKind::ConfigMap, RESTORE_RECORD))
+}
+
+fn unseen(kind: ChildKind, name: &str) -> WriteError {
+    WriteError::Conflict {
+        what: format!("read {kind} {name}"),
+        why: format!(
+            "the watch does not show it yet; it needs the label {}={}",
+            label::MANAGED_BY,
+            label::ALTHING
+        ),
+    }
+}
+
+/// Returns the id of the restore that must be opened, if any.
+fn new_restore_id(record: Option<&LiveChild>, witnesses: &[&LiveChild]) -> Option<String> {
+    let copy = match record {
+        Some(record) if is_copy(record) => record,
+        // This restore has just been opened, and covers the copies.
+        Some(record) if !is_original(record) => return None,
+        // Single objects were put back into a namespace that is in use.
+        _ if witnesses.iter().copied().any(is_original) => return None,
+        _ => witnesses.iter().copied().find(|it| is_copy(it))?,
+    };
+    let [a, b, c, d, ..] = keccak256(copy.uid()).0;
+    Some(format_id([a, b, c, d]))
+}
+
+/// Writes the annotations that are missing or outdated. A failure is retried, and holds nothing else up.
+pub(super) async fn annotate(context: &Context, namespace: &str, snapshot: &NamespaceSnapshot) {
+    let observed = &snapshot.state.observed;
+    let has_first_block = |genesis: &&GenesisRecord| {
+        let mut reports = observed.reports.values().filter_map(|it| it.groups.get(&genesis.id));
+        !observed.started.contains(&genesis.group)
+            && reports.any(|it| it.height > 0 && it.genesis_hash == Some(genesis.hash))
+    };
+    let starting = snapshot.plan.desired.genesis.iter().filter(has_first_block);
+    let starting: BTreeSet<_> = starting.map(|it| names::genesis(&it.group)).collect();
+    let mut objects = witnesses(snapshot);
+    // The record comes last: while only it is an original, the copies would open another restore.
+    objects.extend(find(snapshot, ChildKind::ConfigMap, RESTORE_RECORD));
+    let mut has_failed = false;
+    for object in objects {
+        let mut annotations = json!({annotation::UID: object.uid()});
+        if starting.contains(&object.name) {
+            annotations[annotation::STARTED] = json!("true");
+        } else if is_original(object) || (has_failed && object.name == RESTORE_RECORD) {
+            continue;
+        }
+        let target = Target::of(object.kind.into());
+        let patch = patch(object, &annotations);
+        match context.writer.merge(namespace, &target, &object.name, &patch).await {
+            Ok(()) => context.metrics.count_write(),
+            Err(error) => {
+                warn!(%namespace, "{error}");
+                context.metrics.count_failure(Failure::Child(object.kind, &error));
+                context.queue.push_after(namespace, RETRY);
+                has_failed = true;
+            }
+        }
+    }
+}
+
+/// Returns the keys and genesis records whose UIDs show whether the namespace is a copy.
+fn witnesses(snapshot: &NamespaceSnapshot) -> Vec<&LiveChild> {
+    let keys = keys(snapshot).filter_map(|name| find(snapshot, ChildKind::Secret, name));
+    let records = snapshot.plan.desired.genesis.iter().filter_map(|genesis| {
+        let record = find(snapshot, ChildKind::ConfigMap, &names::genesis(&genesis.group))?;
+        (record.owner()? == ObjectRef::Group(genesis.group.clone())).then_some(record)
+    });
+    keys.chain(records).collect()
+}
+
+/// Returns the names of the Secrets with irreplaceable keys of the Consortium and the Agencies. An issuer's pairs are left
+/// out, because it may create them anew in a copied namespace.
+fn keys(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = &str> {
+    let contents = &snapshot.state.contents;
+    snapshot.state.locations.iter().filter_map(move |(identity, location)| {
+        let is_witness = contents.keys.get(identity)?.public().is_some()
+            && matches!(
+                names::owner_of(identity),
+                ObjectRef::Consortium(_) | ObjectRef::Agency(_)
+            )
+            && !identity.kind().is_replaceable()
+            && !contents.tls_pairs.contains(identity);
+        is_witness.then_some(location.secret.as_str())
+    })
+}
+
+fn find<'a>(snapshot: &'a NamespaceSnapshot, kind: ChildKind, name: &str) -> Option<&'a LiveChild> {
+    snapshot.state.live.get(&(kind, name.to_owned()))
+}
+
+fn recorded_uid(object: &LiveChild) -> Option<&str> {
+    object
+        .body()
+        .pointer("/metadata/annotations")?
+        .get(annotation::UID)?
+        .as_str()
+}
+
+fn is_original(object: &LiveChild) -> bool {
+    recorded_uid(object) == Some(object.uid())
+}
+
+fn is_copy(object: &LiveChild) -> bool {
+    recorded_uid(object).is_some_and(|uid| uid != object.uid())
+}
+
+fn patch(object: &LiveChild, annotations: &Value) -> Value {
+    json!({"metadata": {"uid": object.uid(), "resourceVersion": object.resource_version(), "annotations": annotations}})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn restore_is_opened_only_for_copies_that_no_restore_covers() {
+        let [new, original, copy] = [None, Some("here"), Some("elsewhere")].map(|recorded| {
+            let metadata = json!({"uid": "here", "annotations": {annotation::UID: recorded}});
+            LiveChild::new(ChildKind::ConfigMap, "a", json!({"metadata": metadata}))
+        });
+        for (what, record, witnesses, is_opened) in [
+            ("a first start", None, [&new, &new], false),
+            ("a repaired Secret", None, [&copy, &original], false),
+            ("a copied namespace", None, [&new, &copy], true),
+            ("a restore that has just begun", Some(&new), [&copy, &copy], false),
+            ("a restored namespace", Some(&original), [&original, &new], false),
+            ("a loss after a restore", Some(&original), [&copy, &copy], true),
+            ("a copied record", Some(&copy), [&original, &original], true),
+        ] {
+            assert_eq!(new_restore_id(record, &witnesses).is_some(), is_opened, "{what}");
+        }
+    }
+}
