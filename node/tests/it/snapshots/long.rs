@@ -41,7 +41,7 @@ fn hand_over(account: &mut Account<'_>, folders: &[Folder], successor: &Running)
     });
 }
 
-/// A former sealer with 100 blocks of its own, its successor at this height, and a third node that has refused the former.
+/// A former sealer with 100 blocks of its own, its successor at this height, and a third node that dials both.
 fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
     let folders = folders(3, "storage", 20);
     let former = start(&folders[0]);
@@ -80,24 +80,32 @@ fn fork(height: u64) -> ([Running; 3], Vec<Folder>) {
     is_ready(&former);
     advance(&mut Account::new(&former, 3), Address::ZERO, 100);
 
-    let mut joiner = start(&folders[2]);
-    let alarm = joiner.until_said("snapshot_refused");
-    assert!(alarm.contains(&folders[0].node_id[..8]), "{alarm}");
+    let joiner = start(&folders[2]);
     ([former, successor, joiner], folders)
 }
 
 #[test]
 fn chain_without_a_snapshot_still_refutes_a_former_sealer() {
-    let (nodes, _folders) = fork(15);
-    let [_former, _successor, mut joiner] = nodes;
-    joiner.until_said("no snapshot is taken");
+    let (nodes, folders) = fork(15);
+    let [_former, successor, mut joiner] = nodes;
+    let alarm = joiner.until_said("alarm=");
+    if alarm.contains("snapshot_refused") {
+        assert!(alarm.contains(&folders[0].node_id[..8]), "{alarm}");
+        joiner.until_said("no snapshot is taken");
+    } else {
+        // If the successor connects first, the joiner has its blocks before the former sealer can offer a snapshot.
+        assert!(alarm.contains("the group has forked"), "{alarm}");
+        agree(&joiner, &successor, "getBlockHashByNumber", json!([1, "0x3"]));
+    }
     assert_eq!(joiner.times_said(BEGUN), 0);
 }
 
 #[test]
 fn former_sealer_with_a_longer_chain_is_refused_and_named() {
-    let (nodes, _folders) = fork(50);
+    let (nodes, folders) = fork(50);
     let [_former, successor, mut joiner] = nodes;
+    let alarm = joiner.until_said("snapshot_refused");
+    assert!(alarm.contains(&folders[0].node_id[..8]), "{alarm}");
     joiner.until_said("joins from the snapshot of block 40");
     reaches(&joiner, 50);
     agree(&joiner, &successor, "getBlockHashByNumber", json!([1, "0x32"]));
