@@ -1,7 +1,7 @@
 //! Scripted runs with lost disks, large blocks and observers. scripts/check/mutants.py shows that those of a former bug fail with that bug.
 
 use althing_replica::task::TaskKind;
-use althing_sim::byzantine::Withholder;
+use althing_sim::byzantine::{BadBlocks, Withholder};
 use althing_sim::{Line, Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
 
@@ -232,4 +232,18 @@ fn idle_group_makes_no_block_and_keeps_its_view_for_ten_minutes() {
     scenario.run(600_000);
     assert_eq!(scenario.heights(), [0; 4]);
     assert_eq!(scenario.status(0).view, 0);
+}
+
+#[test]
+fn corrupted_proposals_get_no_votes() {
+    let mut scenario = Setup::new(Pbft, 4).start();
+    scenario.set_liar(3, BadBlocks);
+    // The liar leads every fourth round, which is often enough for each kind of corruption.
+    for _ in 0..60 {
+        let height = scenario.heights()[0];
+        scenario.submit(0, &[100]);
+        scenario.run(15_000);
+        assert_eq!(scenario.violation(), None);
+        assert!(scenario.heights()[0] > height);
+    }
 }
