@@ -206,6 +206,10 @@ fn wiped_sealer_waits_for_the_one_witness_of_its_lost_votes() {
     nodes.iter().for_each(is_ready);
     let old = commit(&nodes[0], 1);
     nodes.iter().for_each(|node| has_block_of(node, &nodes[0], &old));
+    // With a later block as its first checkpoint, the wiped node would accept no block from the two outdated sealers.
+    nodes[0].until("it has written a checkpoint", |_| {
+        fs::read_to_string(wiped.file("conf/group.1.checkpoint")).is_ok_and(|text| text.contains("\"hash\""))
+    });
     drop(nodes);
     let copied = Command::new("cp")
         .arg("-a")
