@@ -49,6 +49,12 @@ impl Sampler {
         if let Some(tls) = &self.channel_tls {
             self.metrics.certificate_end("channel", tls.not_after());
         }
-        self.metrics.measure_disk(&self.data);
+        // A missing data folder is already reported by the groups that it halted.
+        if let Ok(disk) = rustix::fs::statvfs(&self.data) {
+            self.metrics.data(
+                disk.f_bavail.saturating_mul(disk.f_frsize),
+                disk.f_blocks.saturating_mul(disk.f_frsize),
+            );
+        }
     }
 }

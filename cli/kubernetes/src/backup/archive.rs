@@ -168,9 +168,7 @@ impl Item {
         if self.is_node_config() {
             self.data
                 .retain(|file, _| file.ends_with(".genesis") || is_checkpoint_record(file));
-            self.metadata
-                .annotations
-                .retain(|key, _| key == annotation::ACCEPTED || key == annotation::VOLUME_SIZE);
+            self.metadata.annotations.retain(|key, _| key == annotation::ACCEPTED);
         }
     }
 

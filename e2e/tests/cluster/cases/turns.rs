@@ -187,21 +187,6 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
         running.is_whole().await?;
         ensure!(pods(case).await? == before, "{reason}: a pod was taken away");
     }
-    // The volumes of our own cluster are folders, which the operator can tell only from the node's status.
-    if case.target().cluster().is_some() {
-        case.apply(&usual.replace("size: 1Gi", "size: 1Gi, maxSize: 5Gi"))
-            .await?;
-        let free = Object::node(case, "free");
-        case.eventually("the node to say that its volume cannot grow", TOLD, || async {
-            let conditions = free.get().await?["status"]["conditions"].to_string();
-            ensure!(conditions.contains("part of a larger file system"), "{conditions}");
-            Ok(())
-        })
-        .await?;
-        case.apply(&usual).await?;
-        running.is_whole().await?;
-        ensure!(pods(case).await? == before, "a limit for its volume restarted a node");
-    }
     turn_passes_when_a_pod_may_not_be_deleted(&running).await
 }
 

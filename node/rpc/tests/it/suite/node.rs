@@ -106,7 +106,6 @@ impl NodeBackend for MemoryNode {
             stores: BTreeMap::new(),
             backups: BTreeMap::new(),
             encryption: None,
-            disk: None,
         }
     }
 
