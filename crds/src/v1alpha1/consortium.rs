@@ -5,6 +5,7 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::backup::ConsortiumBackup;
 use super::template::Template;
 
 /// The message that refuses a direct switch between `spec.registrar.managed` and `spec.registrar.secretName`.
@@ -81,6 +82,10 @@ pub struct ConsortiumSpec {
     /// `spec.suspend` set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
+    /// Backs up the namespace's keys before they are used, and the ledgers of its nodes on a schedule. A namespace
+    /// without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<ConsortiumBackup>,
     /// Completes the restore with this id, which `kubectl althing restore` prints. Set it after all manifests have been
     /// applied. Keys that are still missing are then generated, and Groups that are created later start at block 0. It
     /// has no effect on any other restore.

@@ -25,7 +25,9 @@ pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
     SignedRequests,
 };
-pub use backup::NodeBackup;
+pub use backup::{
+    AzureTarget, BackupSchedule, BackupTarget, ConsortiumBackup, GcsTarget, NodeBackup, S3Target, ServerSideEncryption,
+};
 pub use bridge::{
     Bridge, BridgeContracts, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSigner, BridgeSignerStatus,
     BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,

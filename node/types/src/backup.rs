@@ -15,21 +15,64 @@ pub const SECRET_KEY_FILE: &str = "secret-access-key";
 pub const CA_FILE: &str = "ca.crt";
 /// The default folder for the backup key and credentials (`[backup] secret_folder`).
 pub const SECRET_FOLDER: &str = "backup";
-/// The names of all files in the backup secret folder. They are also the keys of the Kubernetes Secret that supplies
-/// them.
-pub const SECRET_FILES: &[&str] = &[KEY_FILE, ACCESS_KEY_FILE, SECRET_KEY_FILE, CA_FILE];
+/// The name of the file with the key of an Azure storage account.
+pub const ACCOUNT_KEY_FILE: &str = "account-key";
+/// The name of the file with an Azure shared access signature.
+pub const SAS_TOKEN_FILE: &str = "sas-token";
+/// The name of the file with the key of a Google service account.
+pub const SERVICE_ACCOUNT_FILE: &str = "service-account.json";
+/// The name of the file with the Kubernetes token that is exchanged for credentials.
+pub const TOKEN_FILE: &str = "token";
+/// The names of all files with static credentials. They are also the keys of the Secret that supplies them.
+pub const CREDENTIAL_FILES: &[&str] = &[
+    ACCESS_KEY_FILE,
+    SECRET_KEY_FILE,
+    ACCOUNT_KEY_FILE,
+    SAS_TOKEN_FILE,
+    SERVICE_ACCOUNT_FILE,
+];
+/// The names of all files that Secrets supply to the backup secret folder.
+pub const SECRET_FILES: &[&str] = &[
+    KEY_FILE,
+    CA_FILE,
+    ACCESS_KEY_FILE,
+    SECRET_KEY_FILE,
+    ACCOUNT_KEY_FILE,
+    SAS_TOKEN_FILE,
+    SERVICE_ACCOUNT_FILE,
+];
 
 /// The allowed range for the interval between two backups, in seconds.
 pub const INTERVALS: RangeInclusive<u64> = 1..=366 * 86_400;
 
 /// Where and how often a node backs up its ledgers: the `[backup]` section of `config.ini`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 pub struct BackupConfig {
-    /// Where backups are written: a folder, or `s3://BUCKET/PREFIX`. Empty if backups are disabled.
+    /// Where backups are written: a folder, `s3://BUCKET/PREFIX`, `azure://CONTAINER/PREFIX` or `gs://BUCKET/PREFIX`.
+    /// Empty if backups are disabled.
     pub target: String,
-    /// The URL of the S3 server, or empty to use Amazon S3.
+    /// The URL of the server, or empty to use the provider's own.
     pub endpoint: String,
     pub region: String,
+    /// The Azure storage account.
+    pub account: String,
+    /// The URL of an HTTP proxy, or empty for direct connections.
+    pub proxy: String,
+    /// Whether credentials come from the platform instead of the files [`CREDENTIAL_FILES`].
+    pub workload_identity: bool,
+    /// The S3 role to assume with [`TOKEN_FILE`], or empty.
+    pub role_arn: String,
+    /// The URL at which that role is assumed, or empty for Amazon's.
+    pub sts_endpoint: String,
+    /// The Azure identity to sign in as with [`TOKEN_FILE`], or empty.
+    pub client_id: String,
+    /// The tenant of that identity.
+    pub tenant_id: String,
+    /// Whether the S3 server is asked to encrypt each object.
+    pub server_side_encryption: bool,
+    /// The KMS key for that, or empty for the server's own keys.
+    pub kms_key_id: String,
     /// The folder with the encryption key and the S3 credentials ([`SECRET_FILES`]).
     pub secret_folder: String,
     pub interval_seconds: u64,
@@ -47,6 +90,15 @@ impl Default for BackupConfig {
             target: String::new(),
             endpoint: String::new(),
             region: "us-east-1".to_owned(),
+            account: String::new(),
+            proxy: String::new(),
+            workload_identity: false,
+            role_arn: String::new(),
+            sts_endpoint: String::new(),
+            client_id: String::new(),
+            tenant_id: String::new(),
+            server_side_encryption: false,
+            kms_key_id: String::new(),
             secret_folder: SECRET_FOLDER.to_owned(),
             interval_seconds: 3_600,
             full_interval_seconds: 7 * 86_400,

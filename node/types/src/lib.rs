@@ -40,6 +40,7 @@ pub mod genesis;
 pub mod halt;
 pub mod identity;
 pub mod ini_file;
+pub mod key_backup;
 mod lane;
 pub mod permissions;
 pub mod proof;

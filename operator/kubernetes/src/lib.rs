@@ -56,6 +56,7 @@ pub mod diff;
 pub mod driver;
 pub mod events;
 mod json;
+pub mod key_backup;
 pub mod leader;
 pub mod lower;
 pub mod metrics;

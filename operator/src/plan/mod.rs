@@ -15,6 +15,7 @@
 
 pub mod agent;
 pub mod attestation;
+pub mod backup;
 pub mod cost;
 pub mod disruption;
 pub mod file;

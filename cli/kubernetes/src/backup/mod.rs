@@ -5,7 +5,6 @@
 //! overwrites is one that cert-manager has just issued, and that was never used.
 
 mod age;
-mod archive;
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -14,6 +13,7 @@ use std::path::PathBuf;
 use althing_cli::terminal::output::{self, Format};
 use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_crds::v1alpha1::Consortium;
+use althing_kubernetes::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_rebuilding};
 use althing_kubernetes::names::{MANAGER, label};
 use althing_operator::controller::restore::{completes, format_id, has_backup, how_to_complete};
 use althing_operator::edge::entropy::with_entropy;
@@ -27,7 +27,6 @@ use serde_json::json;
 use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
-use archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_rebuilding};
 
 #[derive(Debug, Args)]
 #[command(subcommand_negates_reqs = true, subcommand_precedence_over_arg = true)]

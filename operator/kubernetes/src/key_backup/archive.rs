@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use althing_kubernetes::names::{self, annotation, label};
-use althing_kubernetes::secrets::{key_locations, private_key};
+use crate::names::{self, annotation, label};
+use crate::secrets::{key_locations, private_key};
 use althing_operator::controller::restore::presumed_checkpoint;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
@@ -17,13 +17,13 @@ use anyhow::{anyhow, ensure};
 use serde::{Deserialize, Serialize};
 
 /// The annotation by which cert-manager names the Certificate that a Secret or a CertificateRequest belongs to.
-pub(super) const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
+pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
 
 /// The decrypted content of a backup of keys. It has the form of a Kubernetes `List`, so that `kubectl create` can also
 /// restore it.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Archive {
+pub struct Archive {
     api_version: String,
     kind: String,
     pub items: Vec<Item>,
@@ -33,7 +33,7 @@ pub(super) struct Archive {
 /// `Debug`, because it may hold a private key.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Item {
+pub struct Item {
     api_version: String,
     pub kind: Kind,
     pub metadata: Metadata,
@@ -47,14 +47,14 @@ pub(super) struct Item {
 
 /// The kinds of Kubernetes objects in a backup, in the order in which they are restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Kind {
+pub enum Kind {
     ConfigMap,
     Secret,
 }
 
 /// The part of a Kubernetes object's metadata that a backup keeps.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Metadata {
+pub struct Metadata {
     pub name: String,
     #[serde(default, skip_serializing)]
     uid: String,
@@ -66,7 +66,7 @@ pub(super) struct Metadata {
 
 /// Returns whether creating the `missing` objects rebuilds a lost namespace, node or group, and does not merely repair a
 /// namespace that is in use.
-pub(super) fn is_rebuilding(missing: &[&Item], live: &[Item]) -> bool {
+pub fn is_rebuilding(missing: &[&Item], live: &[Item]) -> bool {
     let is_empty = !is_in_use(live);
     missing
         .iter()
@@ -80,7 +80,7 @@ fn is_in_use(live: &[Item]) -> bool {
 
 impl Item {
     /// Returns the ConfigMap that records the restore `id`. It has no owner, so it is never part of a backup.
-    pub(super) fn restore_record(id: &str) -> Self {
+    pub fn restore_record(id: &str) -> Self {
         Self {
             api_version: "v1".to_owned(),
             kind: Kind::ConfigMap,
@@ -97,7 +97,7 @@ impl Item {
     }
 
     /// Returns the id in the record of a restore, unless the record is a copy, whose id the operator will replace.
-    pub(super) fn restore_id(&self) -> Option<&str> {
+    pub fn restore_id(&self) -> Option<&str> {
         let id = self.data.get(names::RESTORE_ID)?;
         let recorded = self.metadata.annotations.get(annotation::UID);
         recorded
@@ -106,12 +106,12 @@ impl Item {
     }
 
     /// Removes the annotation by which the operator would notice a copy, and open a second restore.
-    pub(super) fn forget_uid(&mut self) {
+    pub fn forget_uid(&mut self) {
         self.metadata.annotations.remove(annotation::UID);
     }
 
     /// Returns the Consortium or Agency whose key is in this Secret, if it is a pair from an outside issuer.
-    pub(super) fn authority(&self) -> Option<ObjectRef> {
+    pub fn authority(&self) -> Option<ObjectRef> {
         let labels = &self.metadata.labels;
         let owner = ObjectRef::new(labels.get(label::KIND)?, labels.get(label::OWNER)?)?;
         let is_authority = matches!(owner, ObjectRef::Consortium(_) | ObjectRef::Agency(_));
@@ -120,7 +120,7 @@ impl Item {
 
     /// Returns the name of the Certificate for which cert-manager has issued this pair, if the operator has never used it.
     /// Only such a Secret may be overwritten. `live` has the namespace's objects.
-    pub(super) fn unused_certificate(&self, live: &[Self]) -> Option<String> {
+    pub fn unused_certificate(&self, live: &[Self]) -> Option<String> {
         let accepted = names::accepted(&self.authority()?);
         let is_used = is_in_use(live) || live.iter().any(|it| it.metadata.name == accepted);
         self.metadata
@@ -131,14 +131,14 @@ impl Item {
     }
 
     /// Returns the object's kind and name, formatted as `Kind/name`.
-    pub(super) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         format!("{:?}/{}", self.kind, self.metadata.name)
     }
 
     /// Returns whether the `live` object in the cluster holds a different irreplaceable key or genesis than this
     /// backed-up object. Certificates, signatures and client keys never conflict, because they change over time and the
     /// live ones are newer.
-    pub(super) fn conflicts_with(&self, live: &Self) -> bool {
+    pub fn conflicts_with(&self, live: &Self) -> bool {
         let mut fixed = [names::KEY_FILE, names::PROVIDED_KEY_FILE, names::GENESIS_FILE].into_iter();
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
@@ -176,7 +176,7 @@ impl Item {
     /// none. It claims only that height 1 was seen. Any group may have produced blocks since the backup was written,
     /// and the file keeps its nodes from starting it at block 0 again, even if its Group is applied after the restore is
     /// complete.
-    pub(super) fn add_missing_checkpoints(&mut self) {
+    pub fn add_missing_checkpoints(&mut self) {
         if !self.is_node_config() {
             return;
         }
@@ -230,7 +230,7 @@ impl Archive {
     ///
     /// The objects are sorted in restore order, with the keys of certificate authorities last, so that a running
     /// operator never has a reason to generate a key in the middle of a restore.
-    pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
+    pub fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
         items.retain(Item::is_kept);
         let mut ranks = BTreeMap::new();
         let mut warnings = Vec::new();
@@ -285,7 +285,7 @@ impl Archive {
 
     /// Returns whether this backup appears to be of another namespace: `live` contains Secrets with irreplaceable keys,
     /// and the backup has none of them.
-    pub(super) fn is_foreign_to(&self, live: &[Item]) -> bool {
+    pub fn is_foreign_to(&self, live: &[Item]) -> bool {
         let mut keys = live
             .iter()
             .filter(|item| item.kind == Kind::Secret && item.is_irreplaceable())
@@ -295,7 +295,7 @@ impl Archive {
 
     /// Returns descriptions of the `live` objects that this backup could not restore, because it lacks them or has
     /// outdated content.
-    pub(super) fn lacks(&self, live: &[Item]) -> Vec<String> {
+    pub fn lacks(&self, live: &[Item]) -> Vec<String> {
         let needed = live
             .iter()
             .filter(|it| it.is_irreplaceable() || (it.is_given() && it.is_kept()));
@@ -308,7 +308,7 @@ impl Archive {
         lacking.collect()
     }
 
-    pub(super) fn parse(bytes: &[u8]) -> anyhow::Result<Self> {
+    pub fn parse(bytes: &[u8]) -> anyhow::Result<Self> {
         // Discard the parser's error message, because it could quote a private key.
         let archive: Self =
             serde_json::from_slice(bytes).map_err(|_| anyhow!("it was not written by kubectl althing backup"))?;
