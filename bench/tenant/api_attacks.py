@@ -307,5 +307,7 @@ def remove_junk(tenant):
         for item in tenant.call("GET", path(kind))["items"]:
             name = item["metadata"]["name"]
             if name.startswith("junk-") and kind != "Event":
-                tenant.send("PATCH", path(kind, name), {"metadata": {"annotations": {"althing.dev/allow-delete": "true"}}})
+                in_spec = {"Node": {"spec": {"allowDelete": True}}, "Group": {"spec": {"local": {"allowDelete": True}}}}
+                annotation = {"metadata": {"annotations": {"althing.dev/allow-delete": "true"}}}
+                tenant.send("PATCH", path(kind, name), in_spec.get(kind, annotation))
                 tenant.send("DELETE", path(kind, name))

@@ -38,6 +38,9 @@ struct DeletionGuard {
     is_labelled: bool,
     /// A CEL expression that is true if `oldObject` is still needed, for example because it belongs to a running group.
     is_live: &'static str,
+    /// A CEL expression that is true if the object's spec overrides the refusal. `None` for Kubernetes' own kinds, which
+    /// use the annotation [`ALLOW_DELETE_ANNOTATION`].
+    is_allowed: Option<&'static str>,
     /// The fixed refusal message, used if `message_expression` cannot be evaluated.
     message: &'static str,
     /// A CEL expression that builds the one-line message of the refusal.
@@ -53,11 +56,12 @@ const NODES: DeletionGuard = DeletionGuard {
     is_labelled: false,
     is_live: "!has(oldObject.spec.external) && has(oldObject.status) && has(oldObject.status.groups) \
         && size(oldObject.status.groups) > 0",
-    message: "the node takes part in live groups: make it a free node of them first, or annotate it althing.dev/allow-delete=true",
+    is_allowed: Some("has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete"),
+    message: "the node takes part in live groups: make it a free node of them first, or set spec.allowDelete to true",
     message_expression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') \
         + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, \
-        role: Free). To delete it anyway: kubectl annotate ledgernode ' + oldObject.metadata.name + ' -n ' \
-        + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
+        role: Free). To delete it anyway: kubectl patch ledgernode ' + oldObject.metadata.name + ' -n ' \
+        + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'",
 };
 
 const GROUPS: DeletionGuard = DeletionGuard {
@@ -68,12 +72,15 @@ const GROUPS: DeletionGuard = DeletionGuard {
     scope: "Namespaced",
     is_labelled: false,
     is_live: "has(oldObject.status) && has(oldObject.status.genesisHash) && oldObject.status.genesisHash != ''",
-    message: "the group is live: without its manifest the operator no longer changes its nodes; annotate it althing.dev/allow-delete=true",
+    is_allowed: Some(
+        "has(oldObject.spec.local) && has(oldObject.spec.local.allowDelete) && oldObject.spec.local.allowDelete",
+    ),
+    message: "the group is live: without its manifest the operator no longer changes its nodes; set spec.local.allowDelete to true",
     message_expression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash \
         + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when \
         the record of its genesis says that it has ended (docs/operations/install.md). To delete it anyway: \
-        kubectl annotate ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace \
-        + ' althing.dev/allow-delete=true, then delete it again'",
+        kubectl patch ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace \
+        + ' --type=merge -p \"spec: {local: {allowDelete: true}}\", then delete it again'",
 };
 
 const BRIDGES: DeletionGuard = DeletionGuard {
@@ -84,10 +91,11 @@ const BRIDGES: DeletionGuard = DeletionGuard {
     scope: "Namespaced",
     is_labelled: false,
     is_live: "has(oldObject.spec.contracts)",
-    message: "the bridge is deployed: without its agents nobody may be able to withdraw; annotate it althing.dev/allow-delete=true",
+    is_allowed: Some("has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete"),
+    message: "the bridge is deployed: without its agents nobody may be able to withdraw; set spec.allowDelete to true",
     message_expression: "'bridge ' + oldObject.metadata.name + ' is deployed: without the agents of this namespace, nobody may be able \
-        to withdraw. Let the other signers take over first (spec.signers). To delete it anyway: kubectl annotate bridge ' \
-        + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
+        to withdraw. Let the other signers take over first (spec.signers). To delete it anyway: kubectl patch bridge ' \
+        + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'",
 };
 
 /// The admission policy that refuses an update which removes `spec.contracts` from a Bridge. Removing the field would
@@ -96,10 +104,11 @@ const BRIDGES: DeletionGuard = DeletionGuard {
 const CONTRACTS: DeletionGuard = DeletionGuard {
     name: "deployed-contracts",
     is_live: "has(oldObject.spec.contracts) && !has(object.spec.contracts)",
-    message: "without spec.contracts no agent runs, and nobody may be able to withdraw; keep it, or annotate the bridge althing.dev/allow-delete=true",
+    is_allowed: Some("has(object.spec.allowDelete) && object.spec.allowDelete"),
+    message: "without spec.contracts no agent runs, and nobody may be able to withdraw; keep it, or set spec.allowDelete to true",
     message_expression: "'bridge ' + oldObject.metadata.name + ' is deployed at ' + oldObject.spec.contracts.foreign + ' (foreign) and ' \
         + oldObject.spec.contracts.home + ' (home): without spec.contracts no agent runs, and nobody may be able to withdraw. To remove it \
-        anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true'",
+        anyway: kubectl patch bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\"'",
     ..BRIDGES
 };
 
@@ -111,6 +120,7 @@ const DEFINITIONS: DeletionGuard = DeletionGuard {
     scope: "Cluster",
     is_labelled: false,
     is_live: "oldObject.spec.group == 'althing.dev'",
+    is_allowed: None,
     message: "deleting the definition deletes every object of its kind, in every namespace; annotate it althing.dev/allow-delete=true",
     message_expression: "'deleting the definition of ' + oldObject.spec.names.kind + ' deletes every ' + oldObject.spec.names.kind \
         + ' of this cluster and stops their nodes. To delete it anyway: kubectl annotate crd ' \
@@ -125,6 +135,7 @@ const KEYS: DeletionGuard = DeletionGuard {
     scope: "Namespaced",
     is_labelled: true,
     is_live: "true",
+    is_allowed: None,
     message: "the private key in it is never made again; annotate it althing.dev/allow-delete=true",
     message_expression: "'Secret ' + oldObject.metadata.name + ' holds a private key that is never made again: without a backup \
         its identity is lost. To delete it anyway: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' \
@@ -141,6 +152,7 @@ const LEDGERS: DeletionGuard = DeletionGuard {
     // A pending claim has no data, and must be deletable so that a wrong storage class can be corrected.
     is_live: "!has(oldObject.metadata.deletionTimestamp) \
         && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')",
+    is_allowed: None,
     message: "the claim holds a node's ledger and vote log; annotate it althing.dev/allow-delete=true",
     message_expression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a \
         group that tolerates no fault stops for good, and a larger one may if its other sealers are not all in sync. \
@@ -156,6 +168,7 @@ const GENESIS: DeletionGuard = DeletionGuard {
     scope: "Namespaced",
     is_labelled: true,
     is_live: "true",
+    is_allowed: None,
     message: "it is the record of a group's genesis, and no node starts without it; annotate it althing.dev/allow-delete=true",
     message_expression: "'ConfigMap ' + oldObject.metadata.name + ' is the record of a genesis, without which no node takes part in the group. \
         To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace \
@@ -170,6 +183,7 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
     scope: "Cluster",
     is_labelled: true,
     is_live: "!has(oldObject.metadata.deletionTimestamp)",
+    is_allowed: None,
     message: "deleting the namespace deletes every key and every ledger in it; annotate it althing.dev/allow-delete=true",
     message_expression: "'deleting the namespace ' + oldObject.metadata.name + ' deletes every key and every ledger in it. To stop its nodes, \
         delete its ledgernodes and ledgergroups. To delete everything: kubectl annotate namespace ' + oldObject.metadata.name \
@@ -180,13 +194,13 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
     [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES, BRIDGES]
         .iter()
-        .map(|guard| (policy(guard, "DELETE", "oldObject"), binding(guard.full_name())))
+        .map(|guard| (policy(guard, "DELETE"), binding(guard.full_name())))
         .collect()
 }
 
 /// Returns the policy that prevents the removal of a Bridge's `spec.contracts`, and its binding.
 pub fn contracts_policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding) {
-    (policy(&CONTRACTS, "UPDATE", "object"), binding(CONTRACTS.full_name()))
+    (policy(&CONTRACTS, "UPDATE"), binding(CONTRACTS.full_name()))
 }
 
 impl DeletionGuard {
@@ -227,9 +241,8 @@ pub(crate) fn base_spec(rule: NamedRuleWithOperations, objects: LabelSelector) -
     }
 }
 
-/// Builds the policy that refuses `operation` on the objects that `guard` protects. `annotated` names the CEL variable
-/// (`object` or `oldObject`) whose allow-delete annotation overrides the refusal.
-fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> ValidatingAdmissionPolicy {
+/// Builds the policy that refuses `operation` on the objects that `guard` protects.
+fn policy(guard: &DeletionGuard, operation: &str) -> ValidatingAdmissionPolicy {
     // Anyone who may edit a manifest can give it a non-existent owner, so the garbage collector is not exempt for
     // Althing's kinds.
     let exempt = if guard.api_group == GROUP {
@@ -251,6 +264,10 @@ fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> Validating
         scope: Some(guard.scope.to_owned()),
         ..NamedRuleWithOperations::default()
     };
+    let is_annotated = format!(
+        "has(oldObject.metadata.annotations) && '{ALLOW_DELETE_ANNOTATION}' in oldObject.metadata.annotations \
+         && oldObject.metadata.annotations['{ALLOW_DELETE_ANNOTATION}'] != 'false'"
+    );
     let spec = ValidatingAdmissionPolicySpec {
         match_conditions: Some(vec![MatchCondition {
             name: "not-kubernetes-itself".to_owned(),
@@ -263,10 +280,7 @@ fn policy(guard: &DeletionGuard, operation: &str, annotated: &str) -> Validating
             },
             Variable {
                 name: "isAllowed".to_owned(),
-                expression: format!(
-                    "has({annotated}.metadata.annotations) && '{ALLOW_DELETE_ANNOTATION}' in {annotated}.metadata.annotations \
-                     && {annotated}.metadata.annotations['{ALLOW_DELETE_ANNOTATION}'] != 'false'"
-                ),
+                expression: guard.is_allowed.unwrap_or(&is_annotated).to_owned(),
             },
             // In a terminating namespace any user may delete: its objects cannot outlive it anyway.
             Variable {

@@ -193,6 +193,7 @@ pub fn bridge() -> Bridge {
         paused: false,
         contracts: None,
         reconciled: None,
+        allow_delete: false,
     };
     Bridge::new("rlc", spec)
 }

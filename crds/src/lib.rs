@@ -58,10 +58,8 @@ pub const CHAIN_ID_MAX: u64 = (1 << 38) - 2;
 /// has the allow-delete annotation.
 pub const KEEP_LABEL: &str = "althing.dev/keep";
 
-/// The annotation that allows the deletion of a live or irreplaceable object.
+/// The annotation that allows the deletion of an irreplaceable object of one of Kubernetes' own kinds.
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
-/// The annotation that, set to `true`, declares that a Group needs no archive node. It resets `status.hadArchiveNode`.
-pub const NO_ARCHIVE_ANNOTATION: &str = "althing.dev/no-archive";
 /// The annotation that declares that a Consortium's keys exist in a backup. In an empty namespace, the operator then
 /// waits for them to be restored instead of generating new keys.
 pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";

@@ -1,6 +1,5 @@
 //! Finds outdated checkpoints and missing old states.
 
-use althing_crds::NO_ARCHIVE_ANNOTATION;
 use althing_operator::controller::node::is_archive;
 use althing_operator::status::abridge_list;
 
@@ -112,7 +111,7 @@ fn lost_archive(status: &NamespaceStatus, group: &GroupState) -> Option<Finding>
         Some((node, _)) => (format!("{} is down or not a member", node.name), String::new()),
         None if group.had_archive_node => (
             "its former archive nodes are disconnected, removed or ordinary nodes now".to_owned(),
-            format!("; if the group needs none, annotate the Group with {NO_ARCHIVE_ANNOTATION}=true"),
+            "; if the group needs none, set spec.local.allowNoArchive of the Group".to_owned(),
         ),
         None => return None,
     };

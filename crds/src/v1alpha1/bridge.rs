@@ -90,6 +90,10 @@ pub struct BridgeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
     pub reconciled: Option<i64>,
+    /// Allows the deletion of a deployed Bridge, and the removal of `contracts`. Either stops the agents of this
+    /// namespace, after which nobody may be able to withdraw.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_delete: bool,
 }
 
 impl BridgeSpec {

@@ -459,6 +459,14 @@ pub struct GroupLocal {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub accepted_powers: Vec<AgencyPowers>,
+    /// Declares that the group needs no archive node, although it has had one. It resets `status.hadArchiveNode`, which
+    /// ends the warning from `doctor`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_no_archive: bool,
+    /// Allows the deletion of this manifest although the group has a genesis. Its nodes then keep running the group, and
+    /// the operator no longer changes them. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_delete: bool,
     /// Creates the Service `GROUP-rpc`, which gives JSON-RPC clients and FISCO BCOS SDKs a single address for the nodes
     /// that serve the group. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -557,8 +565,8 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out_by: Vec<String>,
-    /// Whether the group has ever had an archive node, which keeps all historical states. The annotation
-    /// `althing.dev/no-archive: "true"` resets it.
+    /// Whether the group has ever had an archive node, which keeps all historical states. Setting
+    /// `spec.local.allowNoArchive` resets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
     /// The number of sealers that can fail without stopping the group.

@@ -74,6 +74,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))")
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.suspend)").message("spec.external excludes spec.suspend: only its own agency stops a node"),
+    validation = Rule::new("!has(self.external) || !has(self.allowEviction)").message("spec.external excludes spec.allowEviction: the node has no pod here"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
     validation = Rule::new("!has(self.external) || !has(self.serviceAccountName)").message("spec.external excludes spec.serviceAccountName: the node has no pod here"),
     validation = Rule::new("!has(self.external) || !has(self.encryption)").message("spec.external excludes spec.encryption: only its own agency has the node's disk"),
@@ -145,6 +146,14 @@ pub struct NodeSpec {
     /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
+    /// Allows the deletion of this manifest while the node takes part in a group, which may stop that group. Ignored by
+    /// `althing up`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_delete: bool,
+    /// Asks the operator to allow the eviction of the node's pod as soon as its groups can spare the node. Set it before
+    /// a drain if the operator cannot watch machines, and remove it afterwards. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_eviction: bool,
     /// The public data of a node that runs outside this namespace, usually imported from the file of manifests (bundle)
     /// that its agency exports. If this field is set, the operator creates no keys and no pod for the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -171,6 +180,8 @@ impl NodeSpec {
             log: None,
             settings: BTreeMap::new(),
             deletion_policy: None,
+            allow_delete: false,
+            allow_eviction: false,
             external: None,
         }
     }

@@ -116,10 +116,7 @@ fn policy_refuses_deletion_when_node_or_group_is_live() {
         assert!(!result.passed, "{plural}");
         let said = result.message.unwrap();
         let name = text(&object, "/metadata/name");
-        let command = format!(
-            "{} {name} -n trade {ALLOW_DELETE_ANNOTATION}=true",
-            plural.trim_end_matches('s')
-        );
+        let command = format!("{} {name} -n trade --type=merge -p", plural.trim_end_matches('s'));
         for words in words.into_iter().chain([command.as_str()]) {
             assert!(said.contains(words), "{words:?} in {said:?}");
         }
@@ -127,14 +124,19 @@ fn policy_refuses_deletion_when_node_or_group_is_live() {
 }
 
 #[test]
-fn an_annotation_allows_it_unless_it_says_false() {
-    for (plural, mut object) in [("ledgernodes", live_node()), ("ledgergroups", live_group())] {
-        for (value, passed) in [("true", true), ("", true), ("false", false)] {
-            object["metadata"]["annotations"] = json!({"other": "true", ALLOW_DELETE_ANNOTATION: value});
-            assert_eq!(passes(plural, &object), passed, "{plural} {value:?}");
-        }
-        object["metadata"]["annotations"] = json!({"other": "true"});
+fn only_the_spec_allows_the_deletion_of_a_live_manifest() {
+    let bridge = json!({"metadata": {"name": "rlc"}, "spec": {"contracts": {"home": "0x2"}}});
+    for (plural, mut object, parent) in [
+        ("ledgernodes", live_node(), "/spec"),
+        ("ledgergroups", live_group(), "/spec/local"),
+        ("bridges", bridge, "/spec"),
+    ] {
+        object["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
         assert!(!passes(plural, &object), "{plural}");
+        for is_allowed in [true, false] {
+            object.pointer_mut(parent).unwrap()["allowDelete"] = json!(is_allowed);
+            assert_eq!(passes(plural, &object), is_allowed, "{plural}");
+        }
     }
 }
 
@@ -279,6 +281,8 @@ fn deletion_needs_annotation_when_object_is_irreplaceable() {
         let mut allowed = object.clone();
         allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
         assert!(passes(plural, &allowed), "{plural}");
+        allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "false"});
+        assert!(!passes(plural, &allowed), "{plural}");
     }
     let unbound = object("node-0-data", json!({"phase": "Pending"}));
     assert!(passes("persistentvolumeclaims", &unbound), "it holds nothing");
@@ -299,7 +303,7 @@ fn a_refusal_is_one_line() {
 }
 
 #[test]
-fn contracts_are_removed_only_with_the_annotation() {
+fn contracts_are_removed_only_with_allow_delete() {
     let spec = admission::contracts_policy().0.spec.unwrap();
     let namespace = json!({"metadata": {"name": "trade"}});
     let passes = |old: &Value, new: &Value| ask(&spec, old, new, PERSON, &namespace).unwrap().passed;
@@ -307,7 +311,7 @@ fn contracts_are_removed_only_with_the_annotation() {
     let mut deployed = bare.clone();
     let mut allowed = bare.clone();
     deployed["spec"]["contracts"] = json!({"foreign": "0x1", "home": "0x2"});
-    allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
+    allowed["spec"]["allowDelete"] = json!(true);
     assert!(passes(&bare, &deployed) && passes(&deployed, &deployed) && passes(&deployed, &allowed));
     assert!(!passes(&deployed, &bare));
 }

@@ -73,6 +73,7 @@ fn public_facts_exclude_an_own_nodes_fields() {
         ("/spec/log", json!({})),
         ("/spec/settings", json!({"rpc.max_connections": "4096"})),
         ("/spec/deletionPolicy", json!("Retain")),
+        ("/spec/allowEviction", json!(true)),
     ];
     for (field, value) in fields {
         with(&examples::node(), &[(field, value.clone())])

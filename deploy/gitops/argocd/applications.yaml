@@ -104,8 +104,8 @@ spec:
     namespace: trade
   syncPolicy:
     automated:
-      # Keys and ledgers stay when a manifest is pruned; a Node or Group that is live is not pruned at all, until it is annotated
-      # althing.dev/allow-delete: the sync fails and says so.
+      # Keys and ledgers stay when a manifest is pruned; a Node or Group that is live is not pruned at all, until its manifest sets
+      # allowDelete: the sync fails and says so.
       prune: true
       selfHeal: true
       allowEmpty: false

@@ -67,11 +67,12 @@ lasting:
 unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
   Agency: [approval, image, suspend]
-  Group: [local.acceptedPowers, local.pauseUntil, local.startAtBlock0]
-  Node: [deletionPolicy, p2p.listen, storage.engine, suspend]
+  Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil, local.startAtBlock0]
+  Node: [allowDelete, allowEviction, deletionPolicy, p2p.listen, storage.engine, suspend]
 
 values:
   Bridge:
+    allowDelete: {usual: true}
     allowList: {usual: [*account], wrong: [&zero "0x0000000000000000000000000000000000000000"]}
     contracts.foreign: {wrong: *zero}
     contracts.founding.accounts: {usual: *founders, wrong: [*account, *zero]}
@@ -223,6 +224,8 @@ values:
     groupId: {usual: 78, others: 1}
     "local.acceptedPowers[].agency": {usual: agency-b}
     "local.acceptedPowers[].powers": {usual: [Stop, Fork]}
+    local.allowDelete: {usual: true}
+    local.allowNoArchive: {usual: true}
     local.checkpoint: {wrong: block 5120}
     local.startAtBlock0: {usual: r-0badcafe}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
@@ -236,6 +239,9 @@ values:
 
   Node:
     agency: {wrong: nobody, others: agency-b}
+    allowDelete: {usual: true}
+    # An allowed eviction delays the restarts of other nodes, so it has a case of its own.
+    allowEviction: {usual: false}
     channel.port: {usual: 20201, small: 1, large: 65535, others: 8545}
     deletionPolicy: {usual: Delete}
     external.address: {usual: "node-b.example:30301", wrong: "node-b:99999", others: "$ledgernode/node-0/status/address"}

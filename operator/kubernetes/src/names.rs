@@ -89,10 +89,7 @@ pub mod annotation {
     /// The annotation that marks a node's PersistentVolumeClaim as out of date, because the node has moved its ledgers
     /// to an external database.
     pub const SUPERSEDED: &str = "althing.dev/superseded";
-    /// The annotation on a Node manifest that asks the operator to allow the pod's eviction, for drains when the
-    /// operator cannot watch machines. Any value but `false` counts.
-    pub const EVICT: &str = "althing.dev/evict";
-    /// The annotation that allows the deletion of a protected object, such as a Node or Group that is in use.
+    /// The annotation that allows the deletion of a protected object, such as a Secret with a private key.
     pub const ALLOW_DELETE: &str = althing_crds::ALLOW_DELETE_ANNOTATION;
 }
 

@@ -122,12 +122,20 @@ fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
 /// missing or invalid.
 fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &ObjectRef) -> Option<()> {
     let written = manifests.nodes.get(object.name()).map(|node| node.spec.deletion_policy);
+    let allows_eviction = manifests
+        .nodes
+        .get(object.name())
+        .is_some_and(|node| node.spec.allow_eviction);
     manifests
         .get_mut(object)?
         .restore_spec(observed.accepted.get(object)?)?;
     // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
     if let (ObjectRef::Node(name), Some(written @ (None | Some(DeletionPolicy::Retain)))) = (object, written) {
         manifests.nodes.get_mut(name)?.spec.deletion_policy = written;
+    }
+    // A drain must not depend on the rest of the manifest either.
+    if let ObjectRef::Node(name) = object {
+        manifests.nodes.get_mut(name)?.spec.allow_eviction = allows_eviction;
     }
     Some(())
 }

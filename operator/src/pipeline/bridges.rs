@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::ALLOW_DELETE_ANNOTATION;
 use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 
 use super::outcomes::Outcomes;
@@ -75,12 +74,10 @@ impl Outcomes {
     }
 }
 
-/// Fails if `spec.contracts` was removed from a Bridge that lacks the annotation `althing.dev/allow-delete`. A Git
+/// Fails if `spec.contracts` was removed from a Bridge that does not set `spec.allowDelete`. A Git
 /// revert can easily remove the field, and that stops the agents (relayers) just as a deletion does.
 fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -> Outcome<()> {
-    let annotations = object.metadata.annotations.as_ref();
-    let permission = annotations.and_then(|all| all.get(ALLOW_DELETE_ANNOTATION));
-    if object.spec.contracts.is_some() || permission.is_some_and(|value| value != "false") {
+    if object.spec.contracts.is_some() || object.spec.allow_delete {
         return Ok(());
     }
     let before = ctx.observed.accepted.get(&ObjectRef::Bridge(name.clone()));
@@ -90,7 +87,7 @@ fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -
     };
     let accepted = format!(
         "those that are deployed (foreign: {}, home: {}), because without agents nobody may be able to withdraw. To give them up, \
-         annotate the Bridge {ALLOW_DELETE_ANNOTATION}=true",
+         set spec.allowDelete to true",
         contracts.foreign, contracts.home
     );
     Err(Hold::field("spec.contracts", "none", &accepted))

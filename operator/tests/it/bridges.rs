@@ -105,8 +105,7 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
 fn accounts_are_known_before_the_deployment() {
     let Some(mut edge) = working(3) else { return };
     let given_up = changed(&with_bridge(json!({"contracts": null})), "trade", |it| {
-        let annotation = (althing_crds::ALLOW_DELETE_ANNOTATION.to_owned(), "true".to_owned());
-        it.bridges.get_mut("rlc").unwrap().metadata.annotations = Some([annotation].into());
+        it.bridges.get_mut("rlc").unwrap().spec.allow_delete = true;
     });
     let plan = edge.converge(&given_up, "trade", now()).1;
     assert_eq!(

@@ -216,8 +216,8 @@ fn archive_node_is_remembered_until_a_person_dismisses_it() {
         assert!(group_facts(&mut edge, &all).had_archive_node);
     }
     let dismissed = changed(&all, "trade", |namespace| {
-        let metadata = &mut namespace.groups.get_mut("group-1").unwrap().metadata;
-        metadata.annotations = Some([("althing.dev/no-archive".to_owned(), "true".to_owned())].into());
+        let spec = &mut namespace.groups.get_mut("group-1").unwrap().spec;
+        spec.local.get_or_insert_default().allow_no_archive = true;
     });
     assert!(!group_facts(&mut edge, &dismissed).had_archive_node);
 }

@@ -92,15 +92,15 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
     );
 
     let refusal = bridge.delete().await.err().context("a deployed Bridge was deleted")?;
-    ensure!(format!("{refusal:#}").contains("allow-delete"), "{refusal:#}");
+    ensure!(format!("{refusal:#}").contains("allowDelete"), "{refusal:#}");
     let mut removal = json!({"spec": {"contracts": null}});
     let refusal = bridge
         .change(&removal)
         .await
         .err()
         .context("its contracts were removed")?;
-    ensure!(format!("{refusal:#}").contains("allow-delete"), "{refusal:#}");
-    removal["metadata"] = json!({"annotations": {"althing.dev/allow-delete": "true"}});
+    ensure!(format!("{refusal:#}").contains("allowDelete"), "{refusal:#}");
+    removal["spec"]["allowDelete"] = json!(true);
     bridge.change(&removal).await?;
     case.eventually("the agents to go", CONVERGENCE, || async {
         ensure!(agents().await? == 0, "they are there");

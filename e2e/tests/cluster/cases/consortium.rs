@@ -182,9 +182,14 @@ pub(crate) async fn delete_kept(case: &Case, object: &str) -> anyhow::Result<()>
     case.kubectl(&["delete", object, "--wait=false"]).await.map(drop)
 }
 
-/// The annotation that lets a live object be deleted.
+/// Lifts the deletion protection of `object`, which is given as `kind/name`.
 pub(crate) async fn allow_delete(case: &Case, object: &str) -> anyhow::Result<()> {
-    let allow = json!({"metadata": {"annotations": {"althing.dev/allow-delete": "true"}}});
+    let (kind, _) = object.split_once('/').unwrap_or_default();
+    let allow = match kind.to_lowercase().trim_end_matches('s') {
+        "node" | "ledgernode" | "bridge" => json!({"spec": {"allowDelete": true}}),
+        "group" | "ledgergroup" => json!({"spec": {"local": {"allowDelete": true}}}),
+        _ => json!({"metadata": {"annotations": {"althing.dev/allow-delete": "true"}}}),
+    };
     case.patch(object, &allow).await
 }
 

@@ -23,7 +23,7 @@ pub(crate) async fn node_keeps_identity_and_ledger_when_recreated(case: Case) ->
     for part in [
         "node-0 takes part in group-1",
         "the group may stop",
-        "althing.dev/allow-delete=true",
+        "allowDelete: true",
     ] {
         ensure!(refusal.contains(part), "{part:?} is not said: {refusal}");
     }

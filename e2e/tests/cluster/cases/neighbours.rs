@@ -58,9 +58,9 @@ pub(crate) async fn node_stays_ready_when_a_new_node_wants_its_service_s_name(ca
     Ok(())
 }
 
-pub(crate) async fn restart_goes_on_when_an_evict_annotation_is_forgotten(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn restart_goes_on_when_allow_eviction_is_forgotten(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
-    case.kubectl(&["annotate", "ledgernode/node-1", "althing.dev/evict=true"])
+    case.patch("ledgernode/node-1", &json!({"spec": {"allowEviction": true}}))
         .await?;
     case.kubectl(&["wait", "pdb/node-1", "--for=jsonpath={.spec.maxUnavailable}=1"])
         .await?;

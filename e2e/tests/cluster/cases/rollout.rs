@@ -354,9 +354,9 @@ pub(crate) async fn a_drain_opens_one_budget_at_a_time(case: Case) -> anyhow::Re
 
 /// Asks for the drain of these nodes' machines, or takes it back.
 async fn ask(case: &Case, nodes: &[&str], wanted: bool) -> anyhow::Result<()> {
-    let value = if wanted { json!("true") } else { Value::Null };
+    let value = if wanted { json!(true) } else { Value::Null };
     for node in nodes {
-        let patch = json!({"metadata": {"annotations": {"althing.dev/evict": value}}});
+        let patch = json!({"spec": {"allowEviction": value}});
         Object::node(case, node).change(&patch).await?;
     }
     Ok(())

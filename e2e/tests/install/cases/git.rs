@@ -107,7 +107,7 @@ async fn prune_of_a_live_node(site: &Site, flux: &Flux<'_>, repository: &Reposit
     flux.publish(&artifact).await?;
     let said = flux.refuses(CONSORTIUM, &artifact, "PruneFailed").await?;
     ensure!(
-        said.contains("takes part in group-2") && said.contains("althing.dev/allow-delete"),
+        said.contains("takes part in group-2") && said.contains("allowDelete"),
         "Flux says: {said}"
     );
     site.ledger(2).advance(CONVERGENCE).await?;
@@ -115,9 +115,9 @@ async fn prune_of_a_live_node(site: &Site, flux: &Flux<'_>, repository: &Reposit
 
     repository.revert(1).await?;
     sync(flux, repository).await?;
-    let allowed = "  namespace: trade\n  annotations: {althing.dev/allow-delete: \"true\"}\n";
+    let allowed = "\nspec:\n  allowDelete: true\n";
     repository.edit(NODES, |nodes| {
-        edited(&nodes, LIVE, |node| node.replace("  namespace: trade\n", allowed))
+        edited(&nodes, LIVE, |node| node.replace("\nspec:\n", allowed))
     })?;
     repository.commit("The node may go").await?;
     sync(flux, repository).await?;

@@ -13,7 +13,6 @@ use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{B256, GroupId};
 use jiff::{SignedDuration, Timestamp};
-use kube::ResourceExt;
 use serde_json::Value;
 
 use super::drift;
@@ -140,14 +139,13 @@ impl PodObserver<'_> {
         self.input.manifests.nodes.keys().filter(is_stopping).cloned().collect()
     }
 
-    /// Returns the nodes that should be evicted, because their machine is being drained or their manifest has the
-    /// `althing.dev/evict` annotation. If there are none, it may return one node whose machine Karpenter wants to
+    /// Returns the nodes that should be evicted, because their machine is being drained or their manifest sets
+    /// `spec.allowEviction`. If there are none, it may return one node whose machine Karpenter wants to
     /// replace.
     pub(super) fn evictions(&self) -> BTreeMap<NodeName, DisruptionReason> {
         let is_requested = |node: &NodeName| {
             let manifest = self.input.manifests.nodes.get(node);
-            let evict = manifest.and_then(|node| node.annotations().get(names::annotation::EVICT));
-            let by_manifest = evict.is_some_and(|value| value != "false");
+            let by_manifest = manifest.is_some_and(|node| node.spec.allow_eviction);
             let machine = self.pod(node).and_then(|pod| pod.machine.as_deref());
             let machine = machine.and_then(|machine| self.input.machines.get(machine));
             by_manifest || machine.is_some_and(|machine| machine.is_drained)

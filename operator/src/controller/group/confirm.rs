@@ -48,7 +48,7 @@ pub(super) fn conflicting_hash(
     };
     let name = &group.name;
     let text = format!(
-        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}The agency that corrects its manifest first deletes Group {name} (annotated althing.dev/allow-delete) and then the recorded genesis (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}The agency that corrects its manifest first deletes Group {name} (with spec.local.allowDelete) and then the recorded genesis (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
         other.hash
     );
     let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);

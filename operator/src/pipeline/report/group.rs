@@ -107,18 +107,13 @@ impl StatusContext<'_> {
         Owners::new(&self.outcomes.node_ids, &self.outcomes.accounts, agency_of)
     }
 
-    /// Records in the status that the group has had an archive node, unless an annotation declares that it needs none.
+    /// Records in the status that the group has had an archive node, unless its manifest declares that it needs none.
     fn record_archive(&self, name: &GroupName, facts: &mut StatusFacts) {
         let object = self.ctx.manifests.groups.get(name);
-        let annotation = object.and_then(|it| {
-            it.metadata
-                .annotations
-                .as_ref()?
-                .get(althing_crds::NO_ARCHIVE_ANNOTATION)
-        });
+        let local = object.and_then(|it| it.spec.local.as_ref());
         let mut reports = self.checkpoints.get(name).into_iter().flat_map(|it| it.reports());
         facts.had_archive_node |= reports.any(|it| !it.history.archive_nodes.is_empty());
-        facts.had_archive_node &= annotation.is_none_or(|it| it != "true");
+        facts.had_archive_node &= local.is_none_or(|it| !it.allow_no_archive);
     }
 
     /// Copies each local agency's signature over the genesis hash into the Group's status, with the checkpoint (trusted

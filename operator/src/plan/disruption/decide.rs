@@ -71,7 +71,7 @@ impl Turn {
         }
         let may_be_evicted = |other: &NodeName| {
             format!(
-                "{other} may be evicted at this moment, because its machine is cordoned or its manifest has the annotation althing.dev/evict; {node} follows when {other} has been drained, or the cordon or annotation is removed"
+                "{other} may be evicted at this moment, because its machine is cordoned or its manifest sets spec.allowEviction; {node} follows when {other} has been drained, or the cordon or the field is removed"
             )
         };
         match self {

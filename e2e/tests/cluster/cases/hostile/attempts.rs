@@ -381,11 +381,11 @@ fn forged(known: &Known) -> Vec<Attempt> {
             )],
         ),
         attempt(
-            "an annotation that asks for the other node's drain, and a finalizer nobody removes",
+            "an annotation that imitates the operator's, and a finalizer nobody removes",
             Nothing,
             vec![json!({
                 "apiVersion": "althing.dev/v1alpha1", "kind": "Node",
-                "metadata": {"name": "sticky", "annotations": {"althing.dev/evict": "node-0", "althing.dev/image": "x"}, "finalizers": ["example.com/never"]},
+                "metadata": {"name": "sticky", "annotations": {"althing.dev/image": "x"}, "finalizers": ["example.com/never"]},
                 "spec": {"agency": "agency-a"},
             })],
         ),

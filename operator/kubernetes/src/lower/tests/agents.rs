@@ -93,8 +93,7 @@ fn agent_is_kept_while_held_and_deleted_when_unwanted() {
     );
     assert_eq!(writes_after(|it| spec(it).contracts = None).delete, []);
     let given_up = writes_after(|it| {
-        let annotation = (althing_crds::ALLOW_DELETE_ANNOTATION.to_owned(), "true".to_owned());
-        it.manifests.bridges.get_mut("rlc").unwrap().metadata.annotations = Some([annotation].into());
+        spec(it).allow_delete = true;
         spec(it).contracts = None;
     });
     assert_eq!(given_up.delete.len(), 2 * 5);
