@@ -217,7 +217,7 @@ impl Manifests {
                 "---\n{API}\nkind: Group\nmetadata: {{name: group-{id}}}\nspec:\n  consortium: trade\n  groupId: {id}\n  genesis:\n    \
                  timestamp: \"2026-01-01T00:00:00Z\"\n    sealers: [{sealers}]\n    \
                  consensus: {{{consensus}, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
-                 committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [multicall3, create2]\n"
+                 committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [Multicall3, Create2]\n"
             );
             if let Some(address) = self.funded {
                 let _ = writeln!(

@@ -75,10 +75,10 @@ fn right_for_an_unnamed_key_is_refused_with_the_way_to_verify_it() {
             grant(Permission::Send, Grantee::Administrator(STRANGER)),
             "bundle import",
         ),
-        (grant(Permission::Send, Grantee::Account(STRANGER)), "permission: send"),
+        (grant(Permission::Send, Grantee::Account(STRANGER)), "permission: Send"),
         (
             grant(Permission::Deploy, Grantee::Factory(STRANGER)),
-            "permission: deploy",
+            "permission: Deploy",
         ),
     ] {
         let seen = proposed(PARTNER, request.clone());
@@ -118,7 +118,7 @@ fn unnamed_member_can_lose_rights_but_not_gain_them() {
 fn declared_account_is_verified_except_for_a_seat() {
     let entry = Grantee::Account(STRANGER);
     // This change is not the next one, so that only the partner's change is open.
-    let agreed = json!({"permissions": [{"permission": "send", "allow": [entry.to_string()], "change": 2}]});
+    let agreed = json!({"permissions": [{"permission": "Send", "allow": [entry.to_string()], "change": 2}]});
     for (request, is_allowed) in [
         (grant(Permission::Send, entry), true),
         (ChangeRequest::Operator(STRANGER, true), true),

@@ -78,7 +78,7 @@ impl Verification {
             Self::Import => format!("{program} bundle import FILE --phrase DIGITS{folder}"),
             Self::DeclareNode => "spec: {agency: AGENCY, external: {}}".to_owned(),
             Self::DeclarePermission(permission) => {
-                format!("{{permission: {permission}, allow: [ALL_ENTRIES], change: NEXT_NUMBER}}")
+                format!("{{permission: {permission:?}, allow: [ALL_ENTRIES], change: NEXT_NUMBER}}")
             }
             Self::Console(command) => format!("{program} console --group {group} --as AGENCY {command} ADDRESS"),
             Self::PersonalSeat => {

@@ -134,7 +134,7 @@ pub struct ForeignChain {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub group: Option<String>,
-    /// The rule by which a block of the foreign chain counts as final. Defaults to the tag `finalized`. The blocks of a
+    /// The rule by which a block of the foreign chain counts as final. Defaults to the tag `Finalized`. The blocks of a
     /// group are final immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finality: Option<BridgeFinality>,
@@ -154,9 +154,8 @@ pub struct BridgeFinality {
     pub depth: Option<i32>,
 }
 
-/// The JSON-RPC block tag, `finalized` or `safe`, up to which blocks count as final.
+/// The JSON-RPC block tag, `Finalized` or `Safe`, up to which blocks count as final.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
-#[serde(rename_all = "lowercase")]
 pub enum FinalityTag {
     /// The newest block that the chain's consensus has made final.
     Finalized,

@@ -304,7 +304,6 @@ pub enum EvmHash {
 
 /// Contracts a genesis may put into block 0.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[serde(rename_all = "camelCase")]
 pub enum Predeploy {
     /// Multicall3 at 0xcA11bde05977b3631167028862bE2a173976CA11.
     Multicall3,

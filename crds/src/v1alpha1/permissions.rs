@@ -28,7 +28,6 @@ pub struct GenesisPermissions {
 
 /// The actions that a group's access control can restrict: reading, sending transactions and deploying contracts.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
-#[serde(rename_all = "lowercase")]
 pub enum PermissionName {
     /// The permission to query a node about the group.
     Read,
@@ -42,7 +41,7 @@ pub enum PermissionName {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedPermission {
-    /// The permission to change: `read` (query the group), `send` (send transactions) or `deploy` (create contracts).
+    /// The permission to change: `Read` (query the group), `Send` (send transactions) or `Deploy` (create contracts).
     pub permission: PermissionName,
     /// The complete list of those who get the permission, in the format of `spec.genesis.permissions`. It replaces the
     /// previous list. An `administrator/0x…` entry that stays on it keeps the further accounts that it has allowed on
@@ -59,7 +58,7 @@ pub struct AgreedPermission {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct PermissionStatus {
-    /// The name of the permission: `read` (query the group), `send` (send transactions) or `deploy` (create contracts).
+    /// The name of the permission: `Read` (query the group), `Send` (send transactions) or `Deploy` (create contracts).
     pub permission: PermissionName,
     /// The holders of the permission. Administrators among them can allow further accounts on the chain, which are not
     /// listed here.

@@ -17,7 +17,7 @@ fn rules_between_fields_refuse_with_their_names() {
         ("/spec/foreign", json!({"group": "group-1"}), "another group"),
         (
             "/spec/foreign/finality",
-            json!({"tag": "safe", "depth": 1}),
+            json!({"tag": "Safe", "depth": 1}),
             "exactly one of tag",
         ),
     ] {

@@ -142,3 +142,16 @@ fn every_list_and_text_of_a_spec_is_bounded() {
         });
     }
 }
+
+#[test]
+fn every_enum_value_is_in_pascal_case() {
+    for (kind, schema) in schemas("") {
+        walk(&kind, &schema, &mut |path, schema| {
+            let values = schema["enum"].as_array().into_iter().flatten();
+            for value in values.filter_map(Value::as_str) {
+                assert!(value.starts_with(char::is_uppercase), "{path}: {value}");
+                assert!(value.chars().all(char::is_alphanumeric), "{path}: {value}");
+            }
+        });
+    }
+}

@@ -61,7 +61,7 @@ fn changes() -> Vec<(&'static str, Value)> {
         ),
         ("/spec/genesis/committee/threshold", json!(66)),
         ("/spec/genesis/committee", Value::Null),
-        ("/spec/genesis/predeploys", json!(["multicall3"])),
+        ("/spec/genesis/predeploys", json!(["Multicall3"])),
         ("/spec/genesis/predeploys", Value::Null),
     ]
 }

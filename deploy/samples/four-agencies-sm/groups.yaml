@@ -29,7 +29,7 @@ spec:
           weight: 1
       threshold: 50
     # Block 0 includes these contracts, which wallets and deployment tools expect on every chain.
-    predeploys: [multicall3, create2]
+    predeploys: [Multicall3, Create2]
 ---
 apiVersion: althing.dev/v1alpha1
 kind: Group
@@ -55,4 +55,4 @@ spec:
         - agency: agency-c
           weight: 1
       threshold: 50
-    predeploys: [multicall3, create2]
+    predeploys: [Multicall3, Create2]

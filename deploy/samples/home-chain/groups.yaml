@@ -25,7 +25,7 @@ spec:
         - agency: agency-d
         - agency: agency-e
       threshold: 50
-    predeploys: [multicall3, create2]
+    predeploys: [Multicall3, Create2]
     # 1,000 coins each. These are the first two development accounts of Hardhat, whose keys are public: replace them with your own.
     accounts:
       - address: "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"

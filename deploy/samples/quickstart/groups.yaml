@@ -29,7 +29,7 @@ spec:
           weight: 1
       threshold: 50
     # Block 0 includes these contracts, which wallets and deployment tools expect on every chain.
-    predeploys: [multicall3, create2]
+    predeploys: [Multicall3, Create2]
   # An idle group makes no blocks. For tools that wait for several confirmations, such as Hardhat Ignition, uncomment these lines and
   # apply the file again. The committee then votes for a block every 2 seconds.
   # agreed:

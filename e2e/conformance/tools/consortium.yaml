@@ -46,7 +46,7 @@ spec:
     committee:
       seats: [{ agency: agency, weight: 1 }]
       threshold: 50
-    predeploys: [multicall3, create2]
+    predeploys: [Multicall3, Create2]
 ---
 apiVersion: althing.dev/v1alpha1
 kind: Group
@@ -60,4 +60,4 @@ spec:
     committee:
       seats: [{ agency: agency, weight: 1 }]
       threshold: 50
-    predeploys: [multicall3, create2]
+    predeploys: [Multicall3, Create2]

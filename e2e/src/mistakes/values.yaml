@@ -46,7 +46,7 @@ around:
   Group:
     "agreed.members[]": {node: node-4, role: Observer, change: 1}
     "agreed.committee[]": {agency: agency-a, weight: 1, change: 1}
-    "agreed.permissions[]": {permission: deploy, allow: [everybody], change: 1}
+    "agreed.permissions[]": {permission: Deploy, allow: [everybody], change: 1}
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
@@ -81,7 +81,7 @@ values:
     foreign.chainId: {usual: 100, large: 9007199254740991}
     foreign.endpointsSecretName: {others: agency-a-governance}
     foreign.finality.depth: {usual: 12, small: 0}
-    foreign.finality.tag: {usual: safe}
+    foreign.finality.tag: {usual: Safe}
     foreign.group: {others: group-2}
     group: {usual: group-2, wrong: nothing}
     limits.daily: {usual: "1000"}
@@ -187,7 +187,7 @@ values:
     "agreed.members[].role": {usual: Sealer}
     "agreed.permissions[].allow": {usual: [everybody], wrong: [somebody]}
     "agreed.permissions[].change": {usual: 1, large: 99}
-    "agreed.permissions[].permission": {usual: deploy, wrong: moons}
+    "agreed.permissions[].permission": {usual: Deploy, wrong: moons}
     "agreed.systemConfig[].change": {usual: 1, large: 99}
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
@@ -214,7 +214,7 @@ values:
     genesis.permissions.deploy: {usual: [agency/agency-a], wrong: [agency/nobody]}
     genesis.permissions.read: {usual: [everybody], wrong: [somebody]}
     genesis.permissions.send: {usual: [everybody], wrong: [certificate/agency-a/sdk]}
-    genesis.predeploys: {usual: [multicall3], wrong: [moons]}
+    genesis.predeploys: {usual: [Multicall3], wrong: [moons]}
     genesis.privacyContracts: {usual: true}
     genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}

@@ -32,7 +32,7 @@ impl Desk {
         .render();
         let mut compiler = "ecdsa";
         if edition == Edition::Sm {
-            (text, compiler) = (text.replace("predeploys: [multicall3, create2]", "evmHash: SM3"), "sm");
+            (text, compiler) = (text.replace("predeploys: [Multicall3, Create2]", "evmHash: SM3"), "sm");
         }
         let manifests = folder.path().join("manifests");
         std::fs::create_dir_all(manifests.join("contracts")).unwrap();

@@ -158,7 +158,7 @@ async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
         .find(|line| line.contains("the channel refused an application"));
     assert!(refusal.is_some_and(|line| line.contains("agency-b")), "{refusal:?}");
 
-    let readers = "groupId: 1\n  agreed: {permissions: [{permission: read, allow: [agency/agency-b], change: 1}]}";
+    let readers = "groupId: 1\n  agreed: {permissions: [{permission: Read, allow: [agency/agency-b], change: 1}]}";
     let withdraw = async |_: &str| agencies.change("groupId: 1", readers).await;
     let stranger = SdkFolder::write(consortium, "agency-a", &nodes[1]).await.unwrap();
     let said = JavaSdk::LATEST

@@ -116,7 +116,7 @@ pub fn entries(
     });
     let permissions = agreed.permissions.iter().map(|declared| {
         let permission = of_name(declared.permission);
-        let field = format!("spec.agreed.permissions[{permission}]");
+        let field = format!("spec.agreed.permissions[{:?}]", declared.permission);
         let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| Unresolved::Grantee {
             field: field.clone(),
             error,

@@ -130,7 +130,7 @@ fn blank_permission_is_refused_with_both_of_its_meanings() {
         "    permissions:\n      send: []\n      deploy: []\n      read:\n      # - agency/a\n",
         "    permissions: {send: [], deploy: []}\n",
         "    permissions:\n",
-        "  agreed:\n    permissions:\n    - permission: read\n      change: 1\n      allow:\n",
+        "  agreed:\n    permissions:\n    - permission: Read\n      change: 1\n      allow:\n",
     ] {
         check(&format!("{GROUP}{blank}"), &["write [] for nobody, or [everybody]"]);
     }

@@ -224,7 +224,7 @@ fn propose_group(cx: &Context, sources: &Sources<'_>, fields: &GroupFields<'_>) 
             "sealers": sealers.iter().map(|(name, _)| name).collect::<Vec<_>>(),
             "consensus": {"type": protocol, "stepDuration": (kind == ConsensusKind::Aura).then_some("2s")},
             "committee": (!seats.is_empty()).then_some(committee),
-            "predeploys": ["multicall3", "create2"],
+            "predeploys": ["Multicall3", "Create2"],
         },
     });
     let spec: GroupSpec = serde_json::from_value(spec).map_err(anyhow::Error::from)?;

@@ -625,7 +625,7 @@ fn change_for_an_unnamed_key_is_marked_and_gets_no_automatic_vote() {
 #[test]
 fn declared_permission_names_its_agency_and_has_its_own_reason() {
     let mut fixture = Fixture::new();
-    let send = |entry: &str| json!({"permissions": [{"permission": "send", "allow": [entry], "change": 1}]});
+    let send = |entry: &str| json!({"permissions": [{"permission": "Send", "allow": [entry], "change": 1}]});
     fixture.declare(send("agency/agency-c"));
     let plan = fixture.plan();
     let (_, reason, why) = in_sync(&plan);
