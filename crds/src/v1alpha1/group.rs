@@ -491,6 +491,7 @@ pub struct GroupLocal {
 pub struct GroupService {
     /// The type of the Service. Defaults to `ClusterIP`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = "ClusterIP"))]
     pub type_: Option<ServiceType>,
     /// Annotations of this Service only, such as the settings of a load balancer. They override those of
     /// `spec.template`. A change restarts no node.

@@ -236,6 +236,7 @@ impl NodeP2p {
 pub struct PeerService {
     /// The type of the Service. Defaults to `ClusterIP`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = "ClusterIP"))]
     pub type_: Option<ServiceType>,
     /// Annotations of this Service only, such as the settings of a load balancer. They override those of
     /// `spec.template`. A change restarts no node.
@@ -304,10 +305,12 @@ pub struct NodeListener {
 pub struct NodeLog {
     /// The minimum log level. Defaults to `Info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = "Info"))]
     pub level: Option<LogLevel>,
     /// The size in megabytes at which the log file is rotated. Defaults to 200. Only nodes of `althing up` write log files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 4096))]
+    #[schemars(extend("default" = 200))]
     pub max_file_size_mb: Option<i32>,
 }
 

@@ -29,6 +29,7 @@ pub struct NodeStorage {
     /// The storage engine. Defaults to `RocksDB`. A change causes a rolling restart, and each group is down on this node until its
     /// ledger is copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = "RocksDB"))]
     pub engine: Option<StorageEngine>,
     /// The connection to the external database. If it is set while `engine` is `RocksDB`, the node migrates its ledgers
     /// from the database to its volume; remove the field once `status.store.phase` is `MovedOut`.
@@ -44,6 +45,7 @@ pub struct NodeStorage {
     /// Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]
+    #[schemars(extend("default" = 0))]
     pub restored: Option<i64>,
     /// Makes the node an archive node, which keeps all blocks, receipts and states, and rebuilds them on an empty disk. It cannot have a
     /// retention. Overrides `storage.archive` in the `spec.local.settings` of its groups.
@@ -75,6 +77,7 @@ pub struct Retention {
     /// with an external database is always enough. With 0, a block may be lost from all members. Defaults to 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 256))]
+    #[schemars(extend("default" = 2))]
     pub copies: Option<i32>,
 }
 

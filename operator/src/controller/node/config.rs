@@ -168,6 +168,32 @@ mod tests {
         assert_eq!(partial_config(&spec), Ok(expected));
     }
 
+    /// The API server fills in the schema's defaults and `althing up` does not, so they must equal an absent field.
+    #[test]
+    fn schema_defaults_equal_those_of_the_node() {
+        fn defaults(object: &serde_json::Value) -> serde_json::Value {
+            let fields = object["properties"].as_object().unwrap().iter();
+            fields
+                .filter_map(|(name, it)| Some((name.clone(), it.get("default")?.clone())))
+                .collect()
+        }
+        let schema = schema();
+        for (name, field) in schema.as_object().unwrap() {
+            assert!(field.get("default").is_none(), "an external Node would get spec.{name}");
+        }
+        let mut spec = NodeSpec::of("agency-a");
+        spec.log = serde_json::from_value(defaults(&schema["log"])).unwrap();
+        assert!(spec.log.as_ref().unwrap().level.is_some());
+        assert_eq!(partial_config(&spec), Ok(NodeConfig::default()));
+
+        let mut storage: NodeStorage = serde_json::from_value(defaults(&schema["storage"])).unwrap();
+        storage.retention = serde_json::from_value(defaults(&schema["storage"]["properties"]["retention"])).unwrap();
+        assert!(storage.engine.is_some());
+        let mut inherited = GroupConfig::default();
+        inherited.store.local_blocks = 77;
+        assert_eq!(with_storage(&storage, inherited.clone()), inherited);
+    }
+
     #[test]
     fn ranges_of_manifests_equal_those_of_the_node() {
         let spec = schema();
