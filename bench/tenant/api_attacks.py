@@ -248,8 +248,7 @@ def list_attacks(chain_certificate=""):
             *junk("Consortium", spec=invalid)(n),
         ]
 
-    attestation = {"sequence": 1, "signature": "ab" * 64}
-    documents = [{"group": f"g{n}", "hash": "0x" + "ab" * 32, "document": "x" * 65000, "attestation": attestation} for n in range(20)]
+    documents = ["v1." + "x" * 65000] * 20
     external = {"certificate": chain_certificate, "genesis": documents}
     unbounded = 1_000_000
     steps = {

@@ -23,11 +23,6 @@ pub(crate) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 /// The canonical text of each group's genesis document, by group name.
 pub type GenesisDocuments = BTreeMap<GroupName, String>;
 
-/// The maximum size in bytes of a genesis document in an exported Agency manifest, as set by the Agency's schema. A
-/// longer document is omitted, which is safe because agencies compare the hash and use the document only to explain a
-/// mismatch.
-const DOCUMENT_BYTES_MAX: usize = 65_536;
-
 /// Prints the bundle (the manifests exported for other agencies) to standard output, and `notes` about omitted data to
 /// standard error. Returns `true` if there are no notes. `origin` names the namespace in error messages.
 ///
@@ -227,7 +222,10 @@ fn signed_genesis(
             (Some(hash), Some(signed)) => all.push(SignedGenesis {
                 group: name.to_string(),
                 hash,
-                document: genesis.get(name).filter(|it| it.len() <= DOCUMENT_BYTES_MAX).cloned(),
+                document: genesis
+                    .get(name)
+                    .filter(|it| it.len() <= SignedGenesis::DOCUMENT_BYTES_MAX)
+                    .cloned(),
                 checkpoint: signed.checkpoint.clone(),
                 attestation: signed.attestation.clone(),
             }),
@@ -363,7 +361,7 @@ mod tests {
             &mut notes,
         ))
         .unwrap();
-        assert!(!text.contains("group"), "{text}");
+        assert!(!text.contains("group") && !text.contains("genesis:"), "{text}");
     }
 
     #[test]
@@ -382,15 +380,16 @@ mod tests {
         check_names(&manifests, &args).unwrap();
         let mut notes = vec![];
         let text = yaml(&documents(&manifests, &args, &GenesisDocuments::new(), &mut notes)).unwrap();
-        assert!(!text.contains("group"), "{text}");
+        assert!(!text.contains("group") && !text.contains("genesis:"), "{text}");
         let group = manifests.groups.get_mut("group-1").unwrap();
         let seat = GenesisSeat {
             agency: "agency-b".to_owned(),
             weight: 1,
         };
         group.spec.genesis.committee.as_mut().unwrap().seats.push(seat);
-        let text = yaml(&documents(&manifests, &args, &GenesisDocuments::new(), &mut notes)).unwrap();
-        assert!(text.contains("group: group-1"), "the signed hash goes along: {text}");
+        let found = documents(&manifests, &args, &GenesisDocuments::new(), &mut notes);
+        let signed: SignedGenesis = serde_json::from_value(found[0]["spec"]["external"]["genesis"][0].clone()).unwrap();
+        assert_eq!(signed.group, "group-1", "the signed hash goes along");
     }
 
     #[test]

@@ -115,7 +115,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         report.add_fact("phrase", &phrase.to_string());
         report.add_fact("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone, and give what you hear to bundle import --phrase.");
     }
-    for signed in &external.genesis {
+    for signed in external.genesis.iter().filter(|it| it.attestation.undecoded.is_none()) {
         report.add_fact("genesis", &format!("{} {}", signed.group, signed.hash));
         if let Some(block) = signed.checkpoint.as_deref().and_then(super::facts::describe_checkpoint) {
             report.add_fact("checkpoint", &block);
@@ -128,7 +128,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     if let Err(hold) = check_genesis(&external.genesis, key) {
         report.add_obstacle(hold);
     }
-    if let Some(trust) = &external.trust {
+    if let Some(trust) = external.trust.as_ref().filter(|it| it.undecoded.is_none()) {
         report.add_fact(
             "trusts",
             &format!("{} (SHA-256 of the set of chain certificates)", trust.certificates),

@@ -4,7 +4,7 @@
 //! `invite` builds an invitation. `admit` verifies the application that answers it, adds the new agency to the
 //! manifests, and builds the welcome with that agency's certificate.
 
-use althing_crds::v1alpha1::{Consortium, Trust};
+use althing_crds::v1alpha1::{Consortium, SignedGenesis, Trust};
 use althing_operator::controller::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
@@ -162,7 +162,9 @@ fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>>
             let external = object["spec"]["external"].as_object_mut().context("no facts")?;
             external.remove("requests");
             if let Some(Value::Array(signed)) = external.get_mut("genesis") {
-                signed.retain(|it| it["group"] == group.as_str());
+                signed.retain(|it| {
+                    serde_json::from_value::<SignedGenesis>(it.clone()).is_ok_and(|it| it.group == group.as_str())
+                });
             }
             is_certified = external.contains_key("certificate");
         }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use althing_crds::v1alpha1::{Agency, Consortium};
+use althing_crds::v1alpha1::{Agency, Attestation, Consortium};
 use althing_operator::controller::Hold;
 use althing_operator::controller::claims::effective_account;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
@@ -42,7 +42,8 @@ pub(super) fn owner_of(object: &Value) -> &str {
 }
 
 fn sequence(object: &Value) -> Option<i64> {
-    object["spec"]["external"]["attestation"]["sequence"].as_i64()
+    let attestation: Attestation = serde_json::from_value(object["spec"]["external"]["attestation"].clone()).ok()?;
+    Some(attestation.sequence)
 }
 
 impl View {

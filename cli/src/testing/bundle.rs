@@ -52,6 +52,7 @@ impl SignedManifests {
             Attestation {
                 sequence,
                 signature: alloy_primitives::hex::encode(signature),
+                undecoded: None,
             }
         };
         for (name, agency) in &mut self.manifests.agencies {

@@ -114,56 +114,60 @@ pub struct ExternalAgency {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$"))]
     pub governance_account: Option<String>,
-    /// The governance account's signature over the agency's CA key, in hex, which proves that the account is the
+    /// The governance account's signature over the agency's CA key, which proves that the account is the
     /// agency's. Required with `attestation`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 130, max = 256), regex(pattern = "^[0-9a-f]+$"))]
+    #[schemars(length(max = 4096))]
     pub governance_proof: Option<String>,
     /// Digests of the certificates that all of the agency's nodes trust and present. A rollover of the chain (root)
     /// certificate uses them to decide when it can proceed.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
     /// The signature with which the agency vouches for the data in `external`. Required with `certificate`; a signing
     /// request is confirmed by its fingerprint instead.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
     /// The genesis documents that the agency computed for the groups it shares with this namespace, each with its own signature.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub genesis: Vec<SignedGenesis>,
     /// The agency's signed requests for node roles or a seat on the governance committee, in groups where it cannot
     /// vote itself. A committee member votes for a request only if its own Group manifest declares the same change.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub requests: Vec<SignedRequests>,
 }
 
 /// Digests of the root CA certificates that all running nodes of an agency trust, and of the agency certificate that
 /// they present.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
+///
+/// It is serialised as an opaque string (module `opaque`), whose format includes the names and order of these fields.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(remote = "Self", rename_all = "camelCase")]
 pub struct AgencyTrust {
     /// SHA-256 over the set of root CA certificates that the agency's nodes trust, `0x` and 64 hex digits.
-    #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub certificates: String,
     /// SHA-256 of the agency certificate (DER) that issued the nodes' certificates, `0x` and 64 hex digits.
-    #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub issuer: String,
+    /// The opaque string from which this value was read, if it could not be decoded. The other fields are then empty.
+    #[serde(skip)]
+    pub undecoded: Option<String>,
 }
 
 /// An agency's requests to one group: roles for its nodes, or a committee seat for itself.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
+///
+/// It is serialised as an opaque string (module `opaque`), whose format includes the names and order of these fields.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(remote = "Self", rename_all = "camelCase")]
 pub struct SignedRequests {
     /// The name of the Group.
-    #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub group: String,
     /// The requested roles of the agency's nodes, in the format of `spec.agreed.members`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["node".to_string()]))]
     pub members: Vec<AgreedMember>,
     /// The seat that the agency requests on the group's governance committee.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -173,39 +177,40 @@ pub struct SignedRequests {
 }
 
 /// The committee seat that an agency requests.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct RequestedSeat {
     /// Voting weight of the requested committee seat.
-    #[schemars(range(min = 1, max = 1_000_000))]
     pub weight: i32,
     /// The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
     /// change has the number 1.
-    #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
 
 /// The genesis of one group as an agency computed it.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
+///
+/// It is serialised as an opaque string (module `opaque`), whose format includes the names and order of these fields.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(remote = "Self", rename_all = "camelCase")]
 pub struct SignedGenesis {
     /// The name of the Group.
-    #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub group: String,
     /// The hash of the canonical genesis document, as `0x` and 64 hex digits.
-    #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub hash: String,
     /// The canonical genesis document, used to report which field differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 65536))]
     pub document: Option<String>,
     /// A block that the agency's nodes have, in the JSON format of the file `group.N.checkpoint`. A new member derives
     /// its first trusted checkpoint from such blocks, and accepts only a ledger that contains that checkpoint.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 49152))]
     pub checkpoint: Option<String>,
     /// The agency's signature over the group's name, the hash and the checkpoint.
     pub attestation: Attestation,
+}
+
+impl SignedGenesis {
+    /// The maximum size of `document`. An export omits a longer one, which is safe because agencies compare the hash.
+    pub const DOCUMENT_BYTES_MAX: usize = 65_536;
 }
 
 /// The observed state of an agency.
@@ -249,9 +254,9 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
     pub governance_account: Option<String>,
-    /// The governance account's signature over the agency's CA key, in hex.
+    /// The governance account's signature over the agency's CA key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 256))]
+    #[schemars(length(max = 4096))]
     pub governance_proof: Option<String>,
     /// The SHA-256 hash of the public key in `certificate`, 64 hex digits. Nodes and revocation lists identify the
     /// agency's certificates by it.
@@ -264,10 +269,12 @@ pub struct AgencyStatus {
     pub certificate_not_after: Option<Time>,
     /// For an agency that is managed in this namespace: digests of the certificates that all of its running nodes trust
     /// and present.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
     /// The agency's signature over its public data. For an agency that is managed elsewhere, the latest signature that
     /// the operator has accepted.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
     /// The sequence number of the agency's newest bundle, the signed certificates and addresses that nodes gossip to
@@ -281,6 +288,7 @@ pub struct AgencyStatus {
     pub source: Option<FactSource>,
     /// An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`
     /// is `Peers`, they replace `spec.external.requests`.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub requests: Vec<SignedRequests>,

@@ -4,16 +4,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A domain-separated signature of an agency key over public data.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
+///
+/// It is serialised as an opaque string (module `opaque`), whose format includes the names and order of these fields.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(remote = "Self", rename_all = "camelCase")]
 pub struct Attestation {
     /// The version of the signed data, which increases with every change. A number below the last accepted one is
     /// refused.
-    #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub sequence: i64,
     /// The signature by the agency's key: its values r and s, as 128 hex digits.
-    #[schemars(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$"))]
     pub signature: String,
+    /// The opaque string from which this value was read, if it could not be decoded. The other fields are then empty.
+    #[serde(skip)]
+    pub undecoded: Option<String>,
 }
 
 /// Whether keys and data are retained or deleted when their manifest is deleted. Defaults to `Retain`.

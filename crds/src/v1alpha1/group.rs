@@ -612,6 +612,7 @@ pub struct AgencyRequests {
     #[schemars(length(max = 40))]
     pub agency: String,
     /// The requested roles and seat, signed by the agency.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     pub requests: SignedRequests,
 }
 
@@ -628,6 +629,7 @@ pub struct GenesisAttestation {
     #[schemars(length(max = 49152))]
     pub checkpoint: Option<String>,
     /// The agency's signature over the genesis hash and the checkpoint.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     pub attestation: Attestation,
 }
 

@@ -15,6 +15,7 @@ mod consortium;
 mod genesis_account;
 mod group;
 mod node;
+mod opaque;
 mod permissions;
 mod storage;
 mod template;
@@ -47,6 +48,7 @@ pub use node::{
     ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService,
     ServiceType,
 };
+pub use opaque::opaque_content;
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
 pub use storage::{
     NodeEncryption, NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase,

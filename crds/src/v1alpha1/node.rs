@@ -349,6 +349,7 @@ pub struct ExternalNode {
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
     /// The signature with which the agency vouches for the node's public data.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
 }
@@ -411,6 +412,7 @@ pub struct NodeStatus {
     pub certificate: Option<String>,
     /// The agency's signature over the node's public data. For a node that is managed elsewhere, the latest signature
     /// that the operator has accepted.
+    /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
     /// Whether the newest public data of a node that is managed elsewhere came from its manifest or by gossip.

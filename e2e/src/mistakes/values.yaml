@@ -37,12 +37,6 @@ around:
     revocations: {sequence: 1}
     trust: {certificates: []}
     "trust.waivers[]": {agency: agency-b, until: "2030-01-01T00:00:00Z"}
-  Agency:
-    "external.genesis[]": {group: group-1, hash: &hash "0x2222222222222222222222222222222222222222222222222222222222222222", attestation: &attestation {sequence: 9, signature: &signature bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}}
-    "external.requests[]": {group: group-1, attestation: *attestation}
-    "external.requests[].members[]": {node: node-b, role: Observer, change: 1}
-    "external.requests[].seat": {weight: 1, change: 1}
-    external.trust: {certificates: *hash, issuer: *hash}
   Group:
     "agreed.members[]": {node: node-4, role: Observer, change: 1}
     "agreed.committee[]": {agency: agency-a, weight: 1, change: 1}
@@ -111,7 +105,7 @@ values:
     revocations.nodeIds: {wrong: [&stranger cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc]}
     revocations.sequence: {usual: 2, large: 9007199254740991}
     revocations.serials: {wrong: [0badc0de]}
-    revocations.signature: {wrong: *signature}
+    revocations.signature: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
@@ -138,29 +132,14 @@ values:
     suspend: {usual: false}
     certificate: {wrong: &nothing "-----BEGIN CERTIFICATE-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE-----\n", others: "$agency/agency-b/spec/external/certificate"}
     consortium: {wrong: nobody}
-    external.attestation.sequence: {usual: 2, large: 9007199254740991}
-    external.attestation.signature: {wrong: *signature, others: "$ledgernode/node-b/spec/external/attestation/signature"}
+    external.attestation: {wrong: v2.AAAA, others: "$ledgernode/node-b/spec/external/attestation"}
+    external.genesis: {wrong: [v2.AAAA]}
+    external.requests: {wrong: [v2.AAAA]}
+    external.trust: {wrong: v2.AAAA, others: "$agency/agency-a/status/trust"}
     external.certificate: {wrong: *nothing, others: "$agency/agency-a/status/certificate"}
     external.certificateSigningRequest: {wrong: *nothing}
-    "external.genesis[].attestation.sequence": {usual: 2}
-    "external.genesis[].attestation.signature": {wrong: *signature}
-    "external.genesis[].checkpoint": {wrong: "{}"}
-    "external.genesis[].document": {wrong: "{}"}
-    "external.genesis[].group": {wrong: nothing, others: group-2}
-    "external.genesis[].hash": {wrong: *hash}
     external.governanceAccount: {usual: "0x5555555555555555555555555555555555555555", others: "$agency/agency-a/status/governanceAccount"}
     external.governanceProof: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
-    external.trust.certificates: {wrong: *hash}
-    external.trust.issuer: {wrong: *hash}
-    "external.requests[].attestation.sequence": {usual: 2}
-    "external.requests[].attestation.signature": {wrong: *signature}
-    "external.requests[].group": {wrong: nothing, others: group-2}
-    "external.requests[].members[].change": {usual: 1, large: 99}
-    "external.requests[].members[].force": {usual: true}
-    "external.requests[].members[].node": {wrong: nobody, others: node-0}
-    "external.requests[].members[].role": {usual: Sealer}
-    "external.requests[].seat.change": {usual: 1, large: 99}
-    "external.requests[].seat.weight": {usual: 1, large: 1000000}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
@@ -209,7 +188,7 @@ values:
     genesis.evmChainId: {usual: 31337, others: "$ledgergroup/group-1/spec/groupId"}
     genesis.evmHash: {wrong: SM3}
     genesis.gasLimit: {usual: 100000000, small: 10000000, large: 9007199254740991}
-    genesis.hash: {wrong: *hash, others: "$ledgergroup/group-2/status/genesisHash"}
+    genesis.hash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222", others: "$ledgergroup/group-2/status/genesisHash"}
     genesis.millisecondTimestamps: {usual: true}
     genesis.permissions.deploy: {usual: [agency/agency-a], wrong: [agency/nobody]}
     genesis.permissions.read: {usual: [everybody], wrong: [somebody]}
@@ -245,8 +224,7 @@ values:
     channel.port: {usual: 20201, small: 1, large: 65535, others: 8545}
     deletionPolicy: {usual: Delete}
     external.address: {usual: "node-b.example:30301", wrong: "node-b:99999", others: "$ledgernode/node-0/status/address"}
-    external.attestation.sequence: {usual: 2, large: 9007199254740991}
-    external.attestation.signature: {wrong: *signature, others: "$agency/agency-b/spec/external/attestation/signature"}
+    external.attestation: {wrong: v2.AAAA, others: "$agency/agency-b/spec/external/attestation"}
     external.certificate: {wrong: *nothing, others: "$ledgernode/node-0/status/certificate"}
     external.nodeId: {wrong: *stranger, others: "$ledgernode/node-0/status/nodeId"}
     image: {wrong: "localhost/althing/node:0.1.O", others: "localhost/althing/operator:0.1.0"}

@@ -237,7 +237,9 @@ static PARTICULAR: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let sequence = "\"sequence\": *[0-9]+";
     // Whole ones, and the first sixteen digits by which texts for people name them.
     let hash = "(0x)?[0-9a-fA-F]{16,}";
-    Regex::new(&format!("{certificate}|{time}|{sequence}|{hash}")).ok()
+    // Signed data, which includes its sequence number.
+    let opaque = "v1[.][A-Za-z0-9+/=]{64,}";
+    Regex::new(&format!("{opaque}|{certificate}|{time}|{sequence}|{hash}")).ok()
 });
 
 /// Said of a node until it is restarted, for whatever reason.
@@ -290,7 +292,7 @@ mod tests {
                 json!({object: {"sequence": sequence, "facts": "a1".repeat(32), "signature": "b2".repeat(64)}});
             let agency = json!({
                 "apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {"name": "a", "namespace": "x"},
-                "status": {"attestation": {"sequence": sequence, "signature": "b2".repeat(64)}},
+                "status": {"attestation": format!("v1.{sequence}{}", "Zz".repeat(64))},
             });
             let record = json!({
                 "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "x"},

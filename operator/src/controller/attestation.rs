@@ -8,6 +8,8 @@
 //! own facts ─▶ Statement ─▶ order ─▶ (an edge signs) ─▶ record ─▶ status ─▶ bundle ─▶ spec.external ─▶ check
 //! ```
 
+use std::collections::BTreeSet;
+
 use alloy_primitives::{Bytes, keccak256};
 use althing_crds::v1alpha1::{
     AgencyTrust, AgreedMember, Attestation, ExternalAgency, ExternalNode, RequestedSeat, SignedGenesis, SignedRequests,
@@ -157,7 +159,7 @@ impl<'a> Statement<'a> {
 }
 
 /// Serialises an agency's requested node roles and committee seat for signing. The result is JSON, with the fields in
-/// the order of the manifest's schema.
+/// the order of their declaration.
 pub fn requests_text(members: &[AgreedMember], seat: Option<RequestedSeat>) -> String {
     // Serialisation cannot fail, because the values are only strings and numbers.
     serde_json::to_string(&(members, seat)).unwrap_or_default()
@@ -177,10 +179,23 @@ pub struct Baseline<'a> {
 ///
 /// # Errors
 ///
-/// Fails if the attestation is missing, is not signed by the agency's key, is older than the newest accepted one, or
+/// Fails if the attestation is missing or undecodable, is not signed by the agency's key, is older than the newest accepted one, or
 /// reuses that one's sequence number for different data.
 pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>, before: Baseline<'_>) -> Outcome<()> {
     let object = statement.object();
+    if found.is_some_and(|it| it.undecoded.is_some()) {
+        return Err(undecodable(&format!("{object}: {field}")));
+    }
+    if statement.trust.is_some_and(|it| it.undecoded.is_some()) {
+        return Err(undecodable(&format!("{object}: spec.external.trust")));
+    }
+    // Without the last accepted sequence number, old data could be replayed.
+    if before.newest.is_some_and(|it| it.undecoded.is_some()) {
+        let text = format!(
+            "{object}: the last accepted attestation cannot be decoded. Upgrade to the version of Althing that accepted it, or delete the object and import a new bundle"
+        );
+        return Err(Hold::stalled(Reason::AttestationInvalid, text));
+    }
     let Some(attestation) = found else {
         let text = format!(
             "{object}: {field}: found none; accepted: the agency key's signature over these facts. Take a new bundle from the agency"
@@ -221,6 +236,35 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
     }
 }
 
+/// Returns the error for an opaque string at `field` that could not be decoded.
+fn undecodable(field: &str) -> Hold {
+    let text = format!(
+        "{field}: found a value that cannot be decoded; accepted: an unchanged value from bundle export. Take a new bundle from the agency; if a newer Althing has exported it, upgrade first"
+    );
+    Hold::stalled(Reason::AttestationInvalid, text)
+}
+
+/// Fails if the list entry at `field` could not be decoded, or if its `group` is among those `seen` before. The schema
+/// can check neither, because the entries are opaque.
+fn check_entry<'a>(
+    field: &str,
+    group: &'a str,
+    attestation: &Attestation,
+    seen: &mut BTreeSet<&'a str>,
+) -> Outcome<()> {
+    if attestation.undecoded.is_some() {
+        return Err(undecodable(field));
+    }
+    if !seen.insert(group) {
+        return Err(Hold::field(
+            field,
+            format!("{group} a second time"),
+            "one entry for each group",
+        ));
+    }
+    Ok(())
+}
+
 /// Verifies that the governance account which an agency states, or else the `certified` one in its certificate or
 /// signing request, has signed the agency's CA key `key`.
 pub fn check_account(external: &ExternalAgency, certified: Option<Address>, key: Option<PublicKey>) -> Outcome<()> {
@@ -248,8 +292,10 @@ pub fn check_account(external: &ExternalAgency, certified: Option<Address>, key:
 /// Verifies the genesis hashes that an agency has signed with `key`. Fails if a signature is invalid, or if an attached
 /// document or checkpoint (trusted block) does not belong to its hash.
 pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcome<()> {
+    let mut groups = BTreeSet::new();
     for (position, one) in signed.iter().enumerate() {
         let field = format!("spec.external.genesis[{position}]");
+        check_entry(&field, &one.group, &one.attestation, &mut groups)?;
         let statement = Statement::genesis(&one.group, &one.hash).with_checkpoint(one.checkpoint.as_deref());
         let before = Baseline { key, newest: None };
         check(
@@ -285,8 +331,10 @@ pub fn check_requests<'o>(
     key: Option<PublicKey>,
     owner: impl Fn(&str) -> Option<&'o str>,
 ) -> Outcome<()> {
+    let mut groups = BTreeSet::new();
     for (position, one) in requests.iter().enumerate() {
         let field = format!("spec.external.requests[{position}]");
+        check_entry(&field, &one.group, &one.attestation, &mut groups)?;
         let text = requests_text(&one.members, one.seat);
         let statement = Statement::requests(&one.group, &text);
         let before = Baseline { key, newest: None };
@@ -560,6 +608,7 @@ mod tests {
         let known = Attestation {
             sequence: 7,
             signature: String::new(),
+            undecoded: None,
         };
         let mut again = signing(Some("not a record"));
         assert_eq!(again.attest(&statement(None, None), Some(&known)), None);
@@ -567,7 +616,7 @@ mod tests {
     }
 
     #[test]
-    fn a_document_without_its_signed_hash_is_refused() {
+    fn a_repeated_or_altered_genesis_is_refused() {
         let (_, id) = key();
         let (attestation, _) = signed(&Statement::genesis("group-1", HASH), None);
         let mut one = SignedGenesis {
@@ -578,6 +627,20 @@ mod tests {
             attestation,
         };
         assert_eq!(reason(check_genesis(std::slice::from_ref(&one), Some(id))), None);
+        assert_eq!(
+            reason(check_genesis(&[one.clone(), one.clone()], Some(id))),
+            Some(Reason::InvalidSpec)
+        );
+        let mut other_group = one.clone();
+        other_group.group = "group-2".to_owned();
+        let mut other_hash = one.clone();
+        other_hash.hash = HASH.replace("ab", "cd");
+        for altered in [other_group, other_hash] {
+            assert_eq!(
+                reason(check_genesis(&[altered], Some(id))),
+                Some(Reason::AttestationInvalid)
+            );
+        }
         one.document = Some("{}".to_owned());
         assert!(reason(check_genesis(&[one], Some(id))).is_some());
     }

@@ -40,6 +40,7 @@ impl AttestationRecord {
         Attestation {
             sequence: self.sequence,
             signature: self.signature.clone(),
+            undecoded: None,
         }
     }
 }

@@ -9,7 +9,7 @@ use althing_operator::plan::{CertificateOrder, Identity, IssueReason, KeyKind, K
 use althing_types::{Address, AgencyKeyHash};
 use serde_json::json;
 
-use crate::support::{MemoryEdge, changed, edition, now, running};
+use crate::support::{MemoryEdge, changed, edition, encoded_attestation, now, running};
 
 fn key(purpose: KeyPurpose, seed: u8) -> PrivateKey {
     PrivateKey::generate(KeyKind::new(purpose, edition()), &mut |bytes| bytes.fill(seed)).unwrap()
@@ -56,7 +56,7 @@ fn add_partner(all: &mut Manifests, edge: &MemoryEdge, name: &str, ca: u8, proof
     let mut external = json!({"certificate": certificate, "governanceAccount": account(), "governanceProof": proof});
     let typed = serde_json::from_value(external.clone()).unwrap();
     let signed = signature::sign(&ca, &Statement::agency(name, "trade", &typed).unsigned(1).message).unwrap();
-    external["attestation"] = json!({"sequence": 1, "signature": alloy_primitives::hex::encode(signed)});
+    external["attestation"] = encoded_attestation(1, signed);
     let spec = serde_json::from_value(json!({"consortium": "trade", "external": external})).unwrap();
     *all = changed(all, "trade", |namespace| {
         namespace.agencies.insert(agency, Agency::new(name, spec));

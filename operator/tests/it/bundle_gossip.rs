@@ -16,7 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use crate::checkpoints::checkpoint;
-use crate::support::{MemoryEdge, edition, manifests, node, now};
+use crate::support::{MemoryEdge, edition, encoded_attestation, manifests, node, now};
 
 /// One company. Its documents are in the namespace `default`.
 struct Home {
@@ -256,8 +256,14 @@ fn new_group_is_confirmed_without_its_document() {
             .into_iter()
             .all(|home| home.status("Group/shared").is(ConditionType::Ready))
     );
-    let body = b.bundle("b").body;
-    assert!(!body.contains("private") && !body.contains("document"), "{body}");
+    let contents: Contents = serde_json::from_str(&b.bundle("b").body).unwrap();
+    assert!(!format!("{contents:?}").contains("private"), "{contents:?}");
+    assert!(contents.facts.genesis.iter().all(|it| it.document.is_none()));
+}
+
+fn has_checkpoint(bundle: &SignedBundle) -> bool {
+    let contents: Contents = serde_json::from_str(&bundle.body).unwrap();
+    contents.facts.genesis.iter().any(|it| it.checkpoint.is_some())
 }
 
 #[test]
@@ -427,12 +433,12 @@ fn account_is_pinned_when_only_the_certificate_names_it() {
     let typed = serde_json::from_value(external.clone()).unwrap();
     let message = Statement::agency("a", "trade", &typed).unsigned(50).message;
     let signed = signature::sign(&a.edge.keys[&Identity::AgencyCa(name.clone())], &message).unwrap();
-    external["attestation"] = json!({"sequence": 50, "signature": alloy_primitives::hex::encode(signed)});
+    external["attestation"] = encoded_attestation(50, signed);
 
     let mut bundle = a.bundle("a");
     let mut body: Value = serde_json::from_str(&bundle.body).unwrap();
     body["facts"]["governanceAccount"] = json!(format!("0x{:040}", 7));
-    body["facts"]["attestation"]["sequence"] = json!(51);
+    body["facts"]["attestation"] = encoded_attestation(51, [1_u8; 64]);
     bundle.body = body.to_string();
     let mut record = Record::read(&a.edge.observed.bundles["a"]).unwrap();
     record.bundle = Some(a.signed("a", bundle));
@@ -462,7 +468,7 @@ fn registrar_cannot_certify_a_second_account_for_itself() {
     let typed = serde_json::from_value(external.clone()).unwrap();
     let message = Statement::agency("a", "trade", &typed).unsigned(50).message;
     let signed = signature::sign(&a.edge.keys[&authority], &message).unwrap();
-    external["attestation"] = json!({"sequence": 50, "signature": alloy_primitives::hex::encode(signed)});
+    external["attestation"] = encoded_attestation(50, signed);
     b.put("Agency", "a", json!({"consortium": "trade", "external": external}));
     let status = b.status("Agency/a");
     assert_eq!(status.facts.governance_account, first);
@@ -548,7 +554,7 @@ fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
     let first = a.bundle("a");
     b.hear(first.clone());
     assert_eq!(b.trusted_height(), Some(100));
-    assert!(!b.bundle("b").body.contains("checkpoint"), "b has not confirmed it");
+    assert!(!has_checkpoint(&b.bundle("b")), "b has not confirmed it");
     let status = format!("{:?}", b.status("Group/shared"));
     assert!(
         status.contains("that a has signed") && status.contains("checkpoints.md"),
@@ -594,6 +600,6 @@ fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor
             b.add_joined_group(&["a-0"], &json!({}));
         }
         assert_eq!(b.trusted_height(), Some(50));
-        assert!(!b.bundle("b").body.contains("checkpoint"), "b has not confirmed it");
+        assert!(!has_checkpoint(&b.bundle("b")), "b has not confirmed it");
     }
 }

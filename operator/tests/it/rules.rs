@@ -7,7 +7,7 @@ use althing_operator::plan::{Identity, KeyState, NamespacePlan, PublicKey, Step}
 use althing_operator::status::{Condition, ConditionType, ObjectRef, Reason};
 use althing_types::NodeId;
 
-use crate::support::{MemoryEdge, changed, edition, node, now, running, sample};
+use crate::support::{MemoryEdge, changed, edition, encoded_attestation, node, now, running, sample};
 
 fn stalled(plan: &NamespacePlan, object: &ObjectRef) -> Condition {
     let status = plan.statuses.iter().find(|status| status.object == *object).unwrap();
@@ -465,7 +465,7 @@ fn group_needs_pinned_hash_when_a_sealer_is_external() {
 fn a_forged_attestation_stalls_the_external_node() {
     let all = changed(&sample(), "trade", |namespace| {
         let spec = &mut namespace.nodes.get_mut("node-5").unwrap().spec;
-        let attestation = serde_json::json!({"sequence": 1, "signature": "0".repeat(128)});
+        let attestation = encoded_attestation(1, [0_u8; 64]);
         let external = serde_json::json!({"nodeId": "ab".repeat(64), "attestation": attestation});
         spec.external = Some(serde_json::from_value(external).unwrap());
     });

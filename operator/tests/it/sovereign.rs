@@ -269,13 +269,12 @@ fn external_d(external: &str) -> String {
 fn bundle_of_d(reported: &StatusFacts) -> String {
     let attestation = reported.attestation.as_ref().unwrap();
     external_d(&format!(
-        "    certificate: |\n{}    certificateSigningRequest: |\n{}    governanceAccount: \"{}\"\n    governanceProof: \"{}\"\n    attestation: {{sequence: {}, signature: \"{}\"}}\n",
+        "    certificate: |\n{}    certificateSigningRequest: |\n{}    governanceAccount: \"{}\"\n    governanceProof: \"{}\"\n    attestation: {}\n",
         indent(reported.certificate.as_ref().unwrap(), 6),
         indent(reported.certificate_signing_request.as_ref().unwrap(), 6),
         reported.governance_account.unwrap(),
         reported.governance_proof.as_ref().unwrap(),
-        attestation.sequence,
-        attestation.signature,
+        serde_json::json!(attestation),
     ))
 }
 

@@ -364,6 +364,7 @@ fn trust(hash: [u8; 32]) -> AgencyTrust {
     AgencyTrust {
         certificates: B256::from(hash).to_string(),
         issuer: B256::from(hash).to_string(),
+        undecoded: None,
     }
 }
 
@@ -383,6 +384,7 @@ fn attestation(sequence: i64) -> althing_crds::v1alpha1::Attestation {
     althing_crds::v1alpha1::Attestation {
         sequence: sequence + 1,
         signature: "0f".repeat(64),
+        undecoded: None,
     }
 }
 

@@ -456,3 +456,13 @@ impl MemoryEdge {
         report.groups.get_mut(&group.try_into().unwrap()).unwrap()
     }
 }
+
+/// Returns an attestation with this signature, as a manifest carries it.
+pub(crate) fn encoded_attestation(sequence: i64, signature: impl AsRef<[u8]>) -> serde_json::Value {
+    let attestation = Attestation {
+        sequence,
+        signature: alloy_primitives::hex::encode(signature),
+        undecoded: None,
+    };
+    serde_json::json!(attestation)
+}

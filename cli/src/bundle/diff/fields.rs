@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_crds::v1alpha1::opaque_content;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::pki::{inspect, request};
 use serde_json::Value;
@@ -26,8 +27,21 @@ pub(crate) struct Field {
 /// empty lists are omitted.
 pub(crate) fn fields(spec: &Value) -> BTreeMap<String, Field> {
     let mut found = BTreeMap::new();
-    flatten(spec, "spec", &mut found);
+    flatten(&decoded("spec", spec), "spec", &mut found);
     found
+}
+
+/// Returns the `value` of `field` with each opaque string replaced by its content.
+fn decoded(field: &str, value: &Value) -> Value {
+    match value {
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(name, it)| (name.clone(), decoded(name, it)))
+            .collect(),
+        Value::Array(items) => items.iter().map(|it| decoded(field, it)).collect(),
+        Value::String(text) => opaque_content(field, text).map_or_else(|| value.clone(), |it| decoded(field, &it)),
+        _ => value.clone(),
+    }
 }
 
 fn flatten(value: &Value, at: &str, found: &mut BTreeMap<String, Field>) {

@@ -313,9 +313,9 @@ pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyh
 async fn counter(case: &Case) -> anyhow::Result<u64> {
     case.eventually("node-0 to be attested", CONVERGENCE, || async {
         let node = Object::node(case, "node-0").get().await?;
-        node["status"]["attestation"]["sequence"]
-            .as_u64()
-            .context("no attestation")
+        let attestation: althing_crds::v1alpha1::Attestation =
+            serde_json::from_value(node["status"]["attestation"].clone()).context("no attestation")?;
+        u64::try_from(attestation.sequence).context("a negative sequence")
     })
     .await
 }

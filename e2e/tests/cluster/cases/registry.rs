@@ -148,7 +148,8 @@ impl Scene {
                 let trust = member.status(&object, "trust").await?;
                 let files = super::certificates::text(case, &format!("{}-sdk", member.agency), "ca.crt").await?;
                 ensure!(files.matches("BEGIN CERTIFICATE").count() == 1, "{files}");
-                Ok(trust["certificates"].to_string())
+                let trust: althing_crds::v1alpha1::AgencyTrust = serde_json::from_value(trust)?;
+                Ok(trust.certificates)
             })
             .await
         });

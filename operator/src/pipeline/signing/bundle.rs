@@ -33,6 +33,7 @@ pub(super) fn continue_after(
         let whole = Attestation {
             sequence: i64::try_from(bundle.sequence).unwrap_or(i64::MAX),
             signature: alloy_primitives::hex::encode(bundle.signature),
+            undecoded: None,
         };
         let facts = &contents.facts;
         let nodes = contents

@@ -41,6 +41,7 @@ fn agency_trust(report: CertificateStatus) -> Option<AgencyTrust> {
     Some(AgencyTrust {
         certificates: report.trust.to_string(),
         issuer: report.issuer?.to_string(),
+        undecoded: None,
     })
 }
 

@@ -247,6 +247,7 @@ impl Fixture {
             external.trust = Some(AgencyTrust {
                 certificates: report.trust.to_string(),
                 issuer: report.issuer.unwrap().to_string(),
+                undecoded: None,
             });
             let statement = Statement::agency("agency-e", "trade", external);
             external.attestation = Some(edge.numbered("agency-a", &statement, sequence));
