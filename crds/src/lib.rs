@@ -12,8 +12,8 @@
 //!
 //! - `v1alpha1` has the resource types. Their doc comments become the descriptions that `kubectl explain` shows.
 //! - `kind` lists the kinds.
-//! - `admission`, `blank_permissions`, `field_rights` and `readable_lists` build the admission policies, and
-//!   `user_roles` the ClusterRoles.
+//! - `admission`, `blank_permissions`, `copied_configs`, `field_rights` and `readable_lists` build the admission
+//!   policies, and `user_roles` the ClusterRoles.
 //! - `generated` renders all generated files, including those of `examples` and `reference`.
 //!
 //! The library has no Kubernetes client, does no I/O and reads no clock. Every constraint that a schema can express
@@ -27,6 +27,7 @@ pub use {kube_core as core, kube_derive::KubeSchema};
 
 pub mod admission;
 mod blank_permissions;
+mod copied_configs;
 pub mod examples;
 mod field_rights;
 pub mod generated;
@@ -46,6 +47,8 @@ pub const GROUP: &str = "althing.dev";
 pub const VERSION: &str = "v1alpha1";
 /// The value of the `apiVersion` field in every manifest.
 pub const API_VERSION: &str = "althing.dev/v1alpha1";
+/// The field manager of everything that the operator writes.
+pub const FIELD_MANAGER: &str = "althing-operator";
 
 /// The maximum length of an object's name, in bytes. Generated names may have 52 bytes, because a StatefulSet's name
 /// plus a revision hash must fit a 63-byte label, and the longest suffix is `-certificate`.

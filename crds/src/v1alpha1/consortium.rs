@@ -86,9 +86,8 @@ pub struct ConsortiumSpec {
     /// without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<ConsortiumBackup>,
-    /// Completes the restore with this id, which `kubectl althing restore` prints. Set it after all manifests have been
-    /// applied. Keys that are still missing are then generated, and Groups that are created later start at block 0. It
-    /// has no effect on any other restore.
+    /// Completes the restore with this id, which `kubectl althing restore` prints. Keys that the restored backup lacks
+    /// are then generated. It has no effect on any other restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 16))]
     pub completed_restore: Option<String>,
@@ -273,18 +272,8 @@ pub struct ConsortiumStatus {
     /// The expiry time of the consortium's root CA certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
-    /// The namespace's last restore, once `spec.completedRestore` has named it.
+    /// The id of the namespace's last restore, once it is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub completed_restore: Option<CompletedRestore>,
-}
-
-/// A restore of a namespace's keys that a user has declared complete.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct CompletedRestore {
-    /// The id of the restore.
     #[schemars(length(max = 16))]
-    pub id: String,
-    /// Groups that are created after this time are new. All others may have had blocks before the restore.
-    pub new_groups_after: Time,
+    pub completed_restore: Option<String>,
 }

@@ -17,7 +17,7 @@ use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
 
 /// The field manager of everything this operator writes.
-pub const MANAGER: &str = "althing-operator";
+pub const MANAGER: &str = althing_crds::FIELD_MANAGER;
 
 /// The keys of the labels that the operator sets or reads, and their fixed values.
 pub mod label {
@@ -120,6 +120,8 @@ pub const BUNDLE_FILE: &str = "bundle.json";
 pub const RESTORE_RECORD: &str = "althing.restore";
 /// The entry of [`RESTORE_RECORD`] that holds the id of the restore.
 pub const RESTORE_ID: &str = "id";
+/// The entry of [`RESTORE_RECORD`] that is `true` if the restored backup had every key in use.
+pub const RESTORE_COMPLETE: &str = "complete";
 /// The suffix of the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
 /// The suffix of the name of a node's PersistentVolumeClaim.

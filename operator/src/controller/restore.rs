@@ -1,23 +1,20 @@
 //! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
 //!
 //! `kubectl althing restore` records a new id in the namespace, and so does an operator that finds copied keys.
-//! That restore is *open* until a Consortium names the id in
-//! `spec.completedRestore`. Until then, any manifest may describe something that existed before the namespace was lost.
+//! The record has two effects:
+//!
+//! - No irreplaceable key is generated while the restore is *open*. It is complete when its record says that the backup
+//!   had every key, or when a Consortium names the id in `spec.completedRestore`.
+//! - No group starts at block 0 unless its `spec.local.startAtBlock0` names the id. Completion does not change that,
+//!   because the manifest of a group that had blocks can arrive at any later time.
 
 use althing_crds::HAS_BACKUP_ANNOTATION;
-use althing_crds::v1alpha1::{CompletedRestore, Consortium, Group};
+use althing_crds::v1alpha1::Consortium;
 use althing_types::{B256, CheckpointFile};
-use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::Context;
 use crate::manifest::NamespaceManifests;
 use crate::plan::Identity;
-
-/// How long after a restore's completion a Group may still belong to the same change of the manifests.
-const APPLY_TIME: SignedDuration = SignedDuration::from_mins(1);
-/// The same, if the Consortium was created with `spec.completedRestore`. The other manifests are then still on their way.
-const FIRST_APPLY_TIME: SignedDuration = SignedDuration::from_hours(1);
 
 /// Returns whether a Consortium is annotated as having a backup of the namespace's keys.
 pub fn has_backup(manifests: &NamespaceManifests) -> bool {
@@ -56,46 +53,23 @@ pub(crate) fn open<'a>(ctx: &Context<'a>) -> Option<&'a str> {
     ctx.observed.restore.as_deref().filter(|_| completed(ctx).is_none())
 }
 
-/// Returns the completion of the namespace's restore, as a status has recorded it or is about to.
-pub(crate) fn completed(ctx: &Context<'_>) -> Option<CompletedRestore> {
-    let id = ctx.observed.restore.as_ref()?;
-    let statuses = ctx.observed.statuses.iter();
-    let mut recorded = statuses.filter_map(|it| it.facts.completed_restore.as_ref());
-    if let Some(recorded) = recorded.find(|it| it.id == *id) {
-        return Some(recorded.clone());
-    }
-    let consortium = ctx.manifests.consortiums.values().find(|it| completes(it, id))?;
-    let margin = match consortium.metadata.generation {
-        Some(1) => FIRST_APPLY_TIME,
-        _ => APPLY_TIME,
-    };
-    // The API server's clock may be ahead of the operator's.
-    let latest = ctx
-        .manifests
-        .groups
-        .values()
-        .filter_map(created)
-        .fold(ctx.now, Ord::max);
-    Some(CompletedRestore {
-        id: id.clone(),
-        new_groups_after: Time(Timestamp::from_second(latest.as_second() + margin.as_secs()).ok()?),
-    })
+/// Returns the id of the namespace's restore once it is complete.
+pub(crate) fn completed<'a>(ctx: &Context<'a>) -> Option<&'a str> {
+    let id = ctx.observed.restore.as_deref()?;
+    let mut statuses = ctx.observed.statuses.iter();
+    let is_complete = ctx.observed.restore_has_all_keys
+        || statuses.any(|it| it.facts.completed_restore.as_deref() == Some(id))
+        || ctx.manifests.consortiums.values().any(|it| completes(it, id));
+    is_complete.then_some(id)
 }
 
-/// Returns whether the Consortium declares the restore `id` complete, or has done so before.
+/// Returns whether the Consortium declares the restore `id` complete, or its status has recorded the completion.
 pub fn completes(consortium: &Consortium, id: &str) -> bool {
-    let recorded = consortium.status.as_ref().and_then(|it| it.completed_restore.as_ref());
-    consortium.spec.completed_restore.as_deref() == Some(id) || recorded.is_some_and(|it| it.id == id)
-}
-
-/// Returns whether the group may have existed before the namespace was restored.
-pub(crate) fn may_predate(ctx: &Context<'_>, group: &Group) -> bool {
-    let times = completed(ctx).zip(created(group));
-    ctx.observed.restore.is_some() && times.is_none_or(|(restore, created)| created <= restore.new_groups_after.0)
-}
-
-fn created(group: &Group) -> Option<Timestamp> {
-    group.metadata.creation_timestamp.as_ref().map(|time| time.0)
+    let recorded = consortium
+        .status
+        .as_ref()
+        .and_then(|it| it.completed_restore.as_deref());
+    consortium.spec.completed_restore.as_deref() == Some(id) || recorded == Some(id)
 }
 
 /// Returns the checkpoint file of a group that may have had blocks, although none is known. Its height also keeps a copy
@@ -110,7 +84,7 @@ pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
 /// Returns the message that tells a user how to complete the restore `id`.
 pub fn how_to_complete(id: &str) -> String {
     format!(
-        "restore {id} is open, so missing keys are not generated and no group starts at block 0. After the newest backup is restored \
-         and all manifests are applied, add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/backup.md)"
+        "restore {id} is open, so missing keys are not generated. After the newest backup is restored, \
+         add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/backup.md)"
     )
 }

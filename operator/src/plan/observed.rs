@@ -46,6 +46,8 @@ pub struct Observed {
     pub started: BTreeSet<GroupName>,
     /// The id of the last restore of the namespace's keys, if there was one ([`crate::controller::restore`]).
     pub restore: Option<String>,
+    /// Whether the record of that restore says that the backup had every key in use, which completes the restore.
+    pub restore_has_all_keys: bool,
     /// The files found in the folders of all local nodes.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// The parsed contents of the nodes' well-formed `group.N.checkpoint` files.

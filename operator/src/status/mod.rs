@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{
-    AgencyTolerance, AgencyTrust, Attestation, BridgeSignerStatus, CompletedRestore, FactSource, NodeStoreStatus,
-    PermissionStatus, Revocations, SignedRequests,
+    AgencyTolerance, AgencyTrust, Attestation, BridgeSignerStatus, FactSource, NodeStoreStatus, PermissionStatus,
+    Revocations, SignedRequests,
 };
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
@@ -343,9 +343,9 @@ pub struct StatusFacts {
     /// node does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Timestamp>,
-    /// The namespace's last restore, which each Consortium records once it is complete.
+    /// The id of the namespace's last restore, which each Consortium records once it is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub completed_restore: Option<CompletedRestore>,
+    pub completed_restore: Option<String>,
     /// The account with which an Agency votes. It is kept once known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_account: Option<Address>,

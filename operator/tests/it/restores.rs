@@ -25,11 +25,10 @@ fn restored() -> (Manifests, MemoryEdge) {
     (all, edge)
 }
 
-fn completed(all: &Manifests, id: &str, generation: i64) -> Manifests {
+fn completed(all: &Manifests, id: &str) -> Manifests {
     changed(all, "trade", |namespace| {
         let consortium = namespace.consortiums.values_mut().next().unwrap();
         consortium.spec.completed_restore = Some(id.to_owned());
-        consortium.metadata.generation = Some(generation);
     })
 }
 
@@ -67,34 +66,49 @@ fn group_that_the_backup_lacks_gets_its_checkpoint_with_its_genesis() {
     );
 }
 
-#[test]
-fn key_that_the_backup_lacks_waits_for_the_completion_of_this_restore() {
+/// The sample after the restore of a backup that lacks the keys of node-4, and the identity of that node.
+fn restored_without_a_key() -> (Manifests, MemoryEdge, Identity) {
     let (all, mut edge) = restored();
     let identity = Identity::Node(node("node-4"));
     edge.observed.identities.retain(|it, _| {
         !matches!(it, Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) if name.as_str() == "node-4")
     });
     edge.keys.retain(|it, _| edge.observed.identities.contains_key(it));
-    edge.converge(&completed(&all, EARLIER_ID, 2), "trade", now());
+    (all, edge, identity)
+}
+
+#[test]
+fn restore_of_all_keys_is_complete_by_itself_and_still_protects_groups() {
+    let (all, mut edge, identity) = restored_without_a_key();
+    edge.observed.restore_has_all_keys = true;
+    edge.converge(&all, "trade", now());
+    assert!(edge.keys.contains_key(&identity));
+    assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
+}
+
+#[test]
+fn key_that_the_backup_lacks_waits_for_the_completion_of_this_restore() {
+    let (all, mut edge, identity) = restored_without_a_key();
+    edge.converge(&completed(&all, EARLIER_ID), "trade", now());
     assert!(!edge.keys.contains_key(&identity));
-    edge.converge(&completed(&all, ID, 3), "trade", now());
+    edge.converge(&completed(&all, ID), "trade", now());
     assert!(edge.keys.contains_key(&identity));
     // The genesis of group 2 could be written only after the completion.
     assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
 }
 
 #[test]
-fn group_is_new_only_if_it_is_created_well_after_the_completion() {
-    for (generation, minutes, expected) in [(2, 1, Some(1)), (2, 2, None), (1, 2, Some(1)), (1, 61, None)] {
-        let (all, mut edge) = restored();
-        let without_groups = changed(&all, "trade", |namespace| namespace.groups.clear());
-        edge.converge(&completed(&without_groups, ID, generation), "trade", now());
-        let all = changed(&all, "trade", |namespace| {
-            let created = Time(now() + SignedDuration::from_mins(minutes));
-            namespace.groups.get_mut("group-2").unwrap().metadata.creation_timestamp = Some(created);
-        });
-        assert_eq!(seen_height(&mut edge, &all, 2), expected, "{generation} {minutes}");
-    }
+fn group_that_is_applied_long_after_the_completion_starts_only_by_decision() {
+    let (all, mut edge) = restored();
+    let all = completed(&all, ID);
+    let without_groups = changed(&all, "trade", |namespace| namespace.groups.clear());
+    edge.converge(&without_groups, "trade", now());
+    let all = changed(&all, "trade", |namespace| {
+        let created = Time(now() + SignedDuration::from_hours(48));
+        namespace.groups.get_mut("group-2").unwrap().metadata.creation_timestamp = Some(created);
+    });
+    assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
+    assert_eq!(seen_height(&mut edge, &started_anew(&all, ID), 2), None);
 }
 
 #[test]

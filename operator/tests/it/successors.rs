@@ -92,6 +92,29 @@ fn missed_answer_does_not_release_a_restart() {
     edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
     edge.observed.reports.remove(&node(NODE));
     assert!(held(&mut edge, &all).is_some());
+    edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
+    assert!(held(&mut edge, &all).is_some());
+}
+
+#[test]
+fn missed_answer_does_not_keep_a_hold_that_had_another_cause() {
+    let (all, mut edge) = with_sealed_vault();
+    encryption(&mut edge).problem = None;
+    let refusal = Obstruction {
+        kind: ObstructionKind::PodRefused,
+        message: "the quota is exceeded".to_owned(),
+    };
+    edge.observed.obstructed.insert(node(NODE), refusal);
+    edge.observed
+        .restarts
+        .insert(node(NODE), DisruptionReason::RestartRequested);
+    assert!(held(&mut edge, &all).unwrap().contains("quota"));
+    edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
+    edge.observed.obstructed.clear();
+    edge.observed.reports.remove(&node(NODE));
+    let verdict = edge.plan(&all, "trade", now()).disruptions.remove(0).verdict;
+    let is_held = matches!(verdict, Verdict::Blocked { rule, .. } if rule == Rule::SuccessorFirst);
+    assert!(!is_held, "{verdict:?}");
 }
 
 #[test]

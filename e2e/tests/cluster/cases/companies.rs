@@ -237,6 +237,54 @@ async fn checkpoint_returns_when_all_nodes_are_lost(case: &Case) -> anyhow::Resu
     Ok(())
 }
 
+/// Copies a namespace before its first block, as Velero would: with the StatefulSet, and with the manifests last.
+pub(crate) async fn copy_from_before_the_first_block_starts_no_group(case: Case) -> anyhow::Result<()> {
+    let copy = case.within(&case.another_namespace("copy").await?);
+    let options = Options {
+        namespaces: vec![case.namespace().to_owned(), copy.namespace().to_owned()],
+        ..Options::default()
+    };
+    let operator = Operator::start_with(&case, options).await?;
+    case.apply(&manifests(1)).await?;
+    whole(&case, CONVERGENCE).await?;
+    for kind in ["secret", "configmap", "serviceaccount", "statefulset"] {
+        for object in case.list(kind).await? {
+            let mut object = bare(object);
+            object["metadata"]["namespace"] = json!(copy.namespace());
+            if object["metadata"]["name"] == "node-0-config" {
+                let said = copy.refused(&object.to_string()).await?;
+                ensure!(said.contains("a genesis without a checkpoint"), "{said}");
+                // A copy that has the file is admitted.
+                object["data"]["group.1.checkpoint"] = json!("");
+                copy.apply(&object.to_string()).await?;
+                copy.kubectl(&["delete", "configmap/node-0-config"]).await?;
+            } else if object["metadata"]["labels"]["althing.dev/owner"].is_string() {
+                copy.apply(&object.to_string()).await?;
+            }
+        }
+    }
+    let metadata = json!({
+        "name": "althing.restore",
+        "labels": {"app.kubernetes.io/managed-by": "althing"},
+        "annotations": {"althing.dev/uid": "of-the-original"},
+    });
+    let data = json!({"id": "r-1", "complete": "true"});
+    let record = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data});
+    copy.apply(&record.to_string()).await?;
+    copy.apply(&manifests(1)).await?;
+
+    has_checkpoint(&copy).await?;
+    let plugin = Plugin::new(&copy)?;
+    let recover = ["recover", "group-1", "--restored", "--sealers=node-0", "--as=agency-a"];
+    let document = case
+        .eventually("a signed recovery", CONVERGENCE, || succeeds(&plugin, &recover))
+        .await?;
+    ensure!(document.contains("ticket."), "node-0 does not abstain: {document}");
+    let record = copy.get(RESTORE).await?.context(RESTORE)?;
+    ensure!(record["data"]["complete"].is_null(), "{record}");
+    operator.stop().await
+}
+
 /// Waits until the operator has configured node-0 for group 1, and requires a checkpoint file in the same write.
 async fn has_checkpoint(case: &Case) -> anyhow::Result<()> {
     let files = case.eventually("node-0 to get group 1", CONVERGENCE, || async {

@@ -158,6 +158,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(backups::deleted_namespace_returns_from_git_s3_and_its_keys),
         case!(encryption::key_of_a_disk_is_awaited_and_rotated_in_its_secret),
         case!(companies::identities_return_when_a_backup_is_restored),
+        case!(companies::copy_from_before_the_first_block_starts_no_group),
         case!(issuer::renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself),
         case!(issuer::keys_under_a_passphrase_run_and_an_agency_gets_a_new_key),
         case!(placement::node_runs_with_the_ids_that_openshift_assigns),

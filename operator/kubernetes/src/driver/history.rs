@@ -20,7 +20,7 @@ use crate::apply::{CreateOutcome, Target, WriteError};
 use crate::child::ChildKind;
 use crate::diff::LiveChild;
 use crate::metrics::Failure;
-use crate::names::{self, RESTORE_ID, RESTORE_RECORD, annotation, label};
+use crate::names::{self, RESTORE_COMPLETE, RESTORE_ID, RESTORE_RECORD, annotation, label};
 
 /// Opens a restore if the namespace is a copy. Returns whether it did, in which case the snapshot's plan must not be used.
 pub(super) async fn open_restore(
@@ -44,7 +44,8 @@ pub(super) async fn open_restore(
     let target = Target::of(ChildKind::ConfigMap.into());
     if let Some(record) = record {
         let mut patch = patch(record, &json!({annotation::UID: null}));
-        patch["data"] = json!({RESTORE_ID: id});
+        // Keys may have been created since the copy was taken, so this restore is never complete by itself.
+        patch["data"] = json!({RESTORE_ID: id, RESTORE_COMPLETE: null});
         context.writer.merge(namespace, &target, RESTORE_RECORD, &patch).await?;
     } else {
         let metadata = json!({"name": RESTORE_RECORD, "labels": {label::MANAGED_BY: label::ALTHING}});

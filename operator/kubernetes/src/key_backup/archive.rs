@@ -80,7 +80,9 @@ fn is_in_use(live: &[Item]) -> bool {
 
 impl Item {
     /// Returns the ConfigMap that records the restore `id`. It has no owner, so it is never part of a backup.
-    pub fn restore_record(id: &str) -> Self {
+    ///
+    /// `is_complete` lets the operator generate missing keys, so it requires that the backup had every key in use.
+    pub fn restore_record(id: &str, is_complete: bool) -> Self {
         Self {
             api_version: "v1".to_owned(),
             kind: Kind::ConfigMap,
@@ -92,7 +94,11 @@ impl Item {
             },
             immutable: false,
             r#type: None,
-            data: [(names::RESTORE_ID.to_owned(), id.to_owned())].into(),
+            data: [
+                (names::RESTORE_ID.to_owned(), id.to_owned()),
+                (names::RESTORE_COMPLETE.to_owned(), is_complete.to_string()),
+            ]
+            .into(),
         }
     }
 
@@ -471,7 +477,7 @@ mod tests {
         let genesis = owned("ConfigMap", "a-genesis", names::GENESIS_FILE);
         assert!(!is_rebuilding(&[&key], &live) && !is_rebuilding(&[], &[]));
         assert!(is_rebuilding(&[&key], &[]) && is_rebuilding(&[&genesis], &live));
-        assert!(!Item::restore_record("r-1").is_kept());
+        assert!(!Item::restore_record("r-1", false).is_kept());
     }
 
     #[test]

@@ -89,6 +89,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         orphaned_ledgers: BTreeSet::new(),
         started: annotated_groups(input.objects, names::annotation::STARTED),
         restore: restore(input.objects),
+        restore_has_all_keys: restore_has_all_keys(input.objects),
         opening: BTreeSet::new(),
         checkpoint_reports: BTreeMap::new(),
         encryption: BTreeMap::new(),
@@ -158,6 +159,17 @@ fn restore(objects: &NamespaceObjects) -> Option<String> {
         .and_then(|data| data.get(names::RESTORE_ID)?.as_str());
     let id = id.filter(|id| (1..=16).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic()));
     Some(id.unwrap_or("damaged").to_owned())
+}
+
+/// Returns whether the record of the last restore declares it complete. The driver removes that entry from a copied
+/// record before it acts on any plan.
+fn restore_has_all_keys(objects: &NamespaceObjects) -> bool {
+    child(objects, ChildKind::ConfigMap, names::RESTORE_RECORD).is_some_and(|record| {
+        let entry = record
+            .get("data")
+            .and_then(|data| data.get(names::RESTORE_COMPLETE)?.as_str());
+        entry == Some("true")
+    })
 }
 
 /// Returns the genesis document of each group that has a genesis ConfigMap.

@@ -3,7 +3,7 @@
 
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
-use crate::controller::restore::{may_predate, presumed_checkpoint};
+use crate::controller::restore::presumed_checkpoint;
 use crate::plan::FileRef;
 
 /// What this namespace knows about a group's earlier blocks.
@@ -33,7 +33,7 @@ impl History {
             Self::Known
         } else if decision.is_some() && decision == ctx.observed.restore.as_ref() && !is_checkpoint_given {
             Self::Denied
-        } else if has_file || object.is_some_and(|it| may_predate(ctx, it)) {
+        } else if has_file || ctx.observed.restore.is_some() {
             Self::Presumed
         } else {
             Self::New
@@ -49,7 +49,7 @@ impl History {
                  backup has a block, add \"startAtBlock0: {id}\" to spec.local (docs/operations/ledger-backups.md)"
             )),
             Self::Denied => Some(
-                "spec.local.startAtBlock0 is in force; delete the pods of sealers that started before it was set"
+                "spec.local.startAtBlock0 is in force; delete the pods of sealers that started before it was set, one at a time"
                     .to_owned(),
             ),
             Self::New | Self::Known => None,

@@ -181,7 +181,7 @@ impl StatusContext<'_> {
         }
         found.extend(self.trust_in_sync(name));
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
-        facts.completed_restore = restore::completed(self.ctx);
+        facts.completed_restore = restore::completed(self.ctx).map(str::to_owned);
         let mut status = self.status(object, found, facts);
         if let Some(id) = restore::open(self.ctx) {
             status.add_note(&restore::how_to_complete(id));

@@ -8,10 +8,13 @@
 use althing_types::encryption::KEY_FOLDER;
 use althing_types::store::StoreState;
 
-use super::{NodeSnapshot, Rule};
+use super::NodeSnapshot;
 use crate::name::NodeName;
 use crate::plan::{Observed, ObservedProcess, Obstruction, ObstructionKind, Process, ProcessState};
 use crate::status::ObjectRef;
+
+/// The start of every warning about a data key. A Node's conditions keep it while the node does not answer.
+const KEY_WARNING: &str = "it may not get its data key after a restart";
 
 /// Records in `node` a fault that it reports, if that would keep it from starting as `wanted`.
 pub(crate) fn add_reported_obstruction(node: &mut NodeSnapshot, observed: &Observed, wanted: &Process) {
@@ -38,7 +41,7 @@ pub(crate) fn data_key_warning(observed: &Observed, node: &NodeName) -> Option<S
     let reported = observed.reports.get(node).and_then(|it| it.encryption.as_ref());
     let status = reported.or_else(|| observed.encryption.get(node))?;
     let why = status.problem.as_ref().filter(|_| status.cipher.is_some())?;
-    Some(format!("it may not get its data key after a restart: {why}"))
+    Some(format!("{KEY_WARNING}: {why}"))
 }
 
 /// Describes a failing data key, unless the node is about to get another Secret for it.
@@ -51,12 +54,12 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
     if observed.reports.contains_key(node) || observed.encryption.contains_key(node) {
         return data_key_warning(observed, node);
     }
-    // A missed answer of a working node must not release its restart.
+    // A missed answer of a working node must not release its restart, if its key was failing before.
     let object = ObjectRef::Node(node.clone());
     let status = observed.statuses.iter().find(|it| it.object == object)?;
-    let was_held = status.facts.blocked_by.as_deref() == Some(Rule::SuccessorFirst.id());
-    (was_held && found.state == ProcessState::Ready)
-        .then(|| "it does not answer, so it is not known whether it would get its data key again".to_owned())
+    let was_failing = status.conditions.iter().any(|it| it.message.contains(KEY_WARNING));
+    (was_failing && found.state == ProcessState::Ready)
+        .then(|| format!("{KEY_WARNING}: it has not answered since it reported that"))
 }
 
 /// Describes an unusable external database of a group that the node has open, unless the node is about to get other
