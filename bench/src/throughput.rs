@@ -138,8 +138,8 @@ async fn measure(options: &Options, settings: Settings) -> anyhow::Result<Run> {
     let target = tempfile::tempdir()?;
     let mut manifests = settings.manifests(options.edition);
     let mut plan = BackupPlan::to_folder(target.path());
-    plan.spec["every"] = "1s".into();
-    plan.spec["fullEvery"] = "1s".into();
+    plan.spec["schedule"]["every"] = "1s".into();
+    plan.spec["schedule"]["fullEvery"] = "1s".into();
     manifests.backups = (0..settings.backed_up).map(|node| (node, plan.clone())).collect();
     let chain = Chain::from_manifests(&manifests, options.accounts).await?;
     let signed = if options.dag_transfer {

@@ -17,7 +17,7 @@ use crate::terminal::paint::Style;
 /// The arguments that select the nodes and groups whose ledgers a backup command works on.
 #[derive(Debug, Default, Args)]
 pub struct Ledgers {
-    /// The nodes [default: each that has spec.backup]
+    /// The nodes [default: each that has backups]
     #[arg(value_name = "NODE")]
     nodes: Vec<String>,
     /// The group's number [default: each group of the node]

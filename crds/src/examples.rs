@@ -30,6 +30,7 @@ pub fn consortium() -> Consortium {
         revocations: None,
         image: None,
         suspend: false,
+        backup: None,
         completed_restore: None,
         template: None,
     };

@@ -23,7 +23,7 @@ struct FieldGuard {
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [FieldGuard; 4] = [
+const GUARDS: [FieldGuard; 5] = [
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
@@ -56,6 +56,14 @@ const GUARDS: [FieldGuard; 4] = [
         fields: &["template"],
         right: ["", "pods", "create"],
         reason: "goes into pods that hold keys. Setting, changing or deleting it needs the right to create pods in this namespace",
+    },
+    // A recipient can decrypt every key of the namespace.
+    FieldGuard {
+        name: "key-backups",
+        plurals: &["consortiums"],
+        fields: &["backup"],
+        right: ["", "pods", "create"],
+        reason: "decides who gets a copy of all keys. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
 ];
 

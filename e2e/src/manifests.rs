@@ -88,16 +88,16 @@ impl StorePlan {
 /// The backups of a node.
 #[derive(Clone, Debug)]
 pub struct BackupPlan {
-    /// `spec.backup`, without the name of its Secret.
+    /// `spec.backup`, without the names of Secrets.
     pub spec: serde_json::Value,
-    /// The entries of that Secret.
+    /// The entries of the one Secret with the encryption key, and with any credentials and `ca.crt`.
     pub secret: serde_json::Value,
 }
 
 impl BackupPlan {
     pub fn to_folder(folder: &Path) -> Self {
         Self {
-            spec: serde_json::json!({"target": folder}),
+            spec: serde_json::json!({"target": {"folder": folder}}),
             secret: serde_json::json!({"encryption-key": "k".repeat(32)}),
         }
     }
@@ -106,9 +106,16 @@ impl BackupPlan {
     fn render(&self, node: usize) -> (String, String) {
         let mut spec = self.spec.clone();
         let entries = &self.secret;
-        spec["secretName"] = format!("backup-{node}").into();
-        let secret =
-            format!("---\napiVersion: v1\nkind: Secret\nmetadata: {{name: backup-{node}}}\nstringData: {entries}\n");
+        let name = format!("backup-{node}");
+        for key in entries.as_object().into_iter().flat_map(serde_json::Map::keys) {
+            let field = match key.as_str() {
+                "encryption-key" => &mut spec["encryptionKeySecretName"],
+                "ca.crt" => &mut spec["target"]["caSecretName"],
+                _ => &mut spec["target"]["credentialsSecretName"],
+            };
+            *field = name.as_str().into();
+        }
+        let secret = format!("---\napiVersion: v1\nkind: Secret\nmetadata: {{name: {name}}}\nstringData: {entries}\n");
         (format!(", backup: {spec}"), secret)
     }
 }

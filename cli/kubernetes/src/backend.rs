@@ -16,6 +16,7 @@ use althing_kubernetes::lower::leaf;
 use althing_kubernetes::node_client::{AdminCredentials, tls_over};
 use althing_kubernetes::{names, secrets};
 use althing_operator::bundle_gossip::manifests_of;
+use althing_operator::controller::backup;
 use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
@@ -317,7 +318,7 @@ impl Backend for ClusterBackend {
         let configured = manifests.nodes.iter().map(|(name, node)| ConfiguredNode {
             name: name.clone(),
             has_store: node.spec.storage.as_ref().is_some_and(|it| it.connection.is_some()),
-            has_backups: node.spec.backup.is_some(),
+            has_backups: !matches!(backup::of_node(manifests, name), Ok(None)),
         });
         let running = self.running().into_iter().filter_map(|(name, port)| {
             let node = manifests.nodes.get(&name)?;

@@ -104,8 +104,9 @@ pub struct NodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
     /// An existing ServiceAccount for the node's pod, such as one with a cloud identity. It needs the label
-    /// `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. Defaults to an account that the
-    /// operator creates. A change causes a rolling restart. Ignored by `althing up`.
+    /// `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. Defaults to the account in the Consortium's
+    /// `spec.backup` if the node uses that target, and otherwise to one that the operator creates.
+    /// A change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub service_account_name: Option<String>,
@@ -116,8 +117,8 @@ pub struct NodeSpec {
     /// ledger is not converted: its group halts on this node until you revert the field or remove the ledger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<NodeEncryption>,
-    /// Enables periodic encrypted backups of the node's ledgers. A node that starts without a ledger restores it from
-    /// the backups. Not available for a node with an external database.
+    /// Periodic encrypted backups of the node's ledgers. A node that starts without a ledger restores it from
+    /// the backups. Without this field, the Consortium's `spec.backup` applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<NodeBackup>,
     /// Settings of the connections to other nodes.

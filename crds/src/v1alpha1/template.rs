@@ -37,6 +37,11 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8))]
     pub image_pull_secrets: Option<Vec<PullSecret>>,
+    /// Environment variables of the nodes' containers. The allowed names are `TOKIO_WORKER_THREADS`,
+    /// `RAYON_NUM_THREADS`, `MIMALLOC_PURGE_DELAY` and `RUST_BACKTRACE`, and each value is a whole number.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 32))]
+    pub env: BTreeMap<String, String>,
     /// The anti-affinity between the pods of a group's sealers. Defaults to `Preferred`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealers_apart: Option<Apart>,

@@ -115,3 +115,18 @@ fn revocation_is_refused_when_no_registrar_signed_it() {
         .validate_cel()
         .unwrap();
 }
+
+#[test]
+fn backup_needs_exactly_one_object_store() {
+    let checked = |target: serde_json::Value| {
+        let backup = json!({"target": target, "recipients": ["age1a"]});
+        with(&example(), &[("/spec/backup", backup)]).validate_cel()
+    };
+    let bucket = json!({"bucket": "ledgers"});
+    checked(json!({"s3": bucket})).unwrap();
+    refused(checked(json!({})), "exactly one of");
+    refused(checked(json!({"s3": bucket, "gcs": bucket})), "exactly one of");
+    refused(checked(json!({"folder": "/backups"})), "a Consortium needs");
+    let azure = json!({"account": "bank", "container": "ledgers", "clientId": "0".repeat(36)});
+    refused(checked(json!({"azure": azure})), "both clientId and tenantId");
+}

@@ -23,6 +23,16 @@ fn a_name_longer_than_its_children_allow_is_refused() {
 }
 
 #[test]
+fn own_backup_target_needs_its_own_key() {
+    let checked = |backup| with(&examples::node(), &[("/spec/backup", backup)]).validate_cel();
+    let target = json!({"folder": "/backups"});
+    checked(json!({"disabled": true})).unwrap();
+    checked(json!({"target": target, "encryptionKeySecretName": "key"})).unwrap();
+    refused(checked(json!({"target": target})), "set both");
+    refused(checked(json!({"encryptionKeySecretName": "key"})), "set both");
+}
+
+#[test]
 fn the_agency_is_immutable() {
     let changed = with(&examples::node(), &[("/spec/agency", json!("agency-b"))]);
     refused(

@@ -33,6 +33,9 @@ around:
     contracts: {foreign: *account, home: *account}
     contracts.founding: {threshold: 2, accounts: &founders [*account, "0x3333333333333333333333333333333333333333"]}
   Consortium:
+    backup: {target: {s3: {bucket: ledgers}, credentialsSecretName: nothing}, recipients: [age1nobody]}
+    backup.target.azure: {account: bank, container: ledgers}
+    backup.target.gcs: {bucket: ledgers}
     "registrar.admit[]": {agency: agency-b, csrFingerprint: &fingerprint aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
     revocations: {sequence: 1}
     trust: {certificates: []}
@@ -55,7 +58,9 @@ around:
   Node:
     "resources.claims[]": {name: device}
     encryption: {secretName: nothing}
-    backup: {target: "s3://ledgers", secretName: nothing}
+    backup: {target: {s3: {bucket: ledgers}, credentialsSecretName: nothing}, encryptionKeySecretName: nothing}
+    backup.target.azure: {account: bank, container: ledgers}
+    backup.target.gcs: {bucket: ledgers}
     storage.connection: {secretName: nothing}
 
 lasting:
@@ -68,7 +73,7 @@ unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
   Agency: [approval, image, suspend]
   Group: [local.acceptedPowers, local.pauseUntil, local.startAtBlock0]
-  Node: [deletionPolicy, p2p.listen, storage.engine, suspend]
+  Node: [backup.disabled, deletionPolicy, p2p.listen, storage.engine, suspend]
 
 values:
   Bridge:
@@ -94,6 +99,32 @@ values:
     threshold: {large: 3}
     token.address: {wrong: *zero}
   Consortium:
+    backup.recipients: {wrong: [age1nobody]}
+    backup.schedule.every: {wrong: often, small: 1s, large: 366d}
+    backup.schedule.fullEvery: {wrong: weekly, small: 1s, large: 366d}
+    backup.schedule.keep: {small: 1, large: 1000}
+    backup.schedule.verifyEvery: {wrong: weekly, large: 366d}
+    backup.serviceAccountName: {wrong: nothing, others: node-0}
+    backup.target.azure.account: {wrong: nobody}
+    backup.target.azure.clientId: {wrong: 22222222-2222-2222-2222-222222222222}
+    backup.target.azure.container: {wrong: nothing}
+    backup.target.azure.endpoint: {wrong: "https://nowhere.example"}
+    backup.target.azure.prefix: {usual: trade}
+    backup.target.azure.tenantId: {wrong: 22222222-2222-2222-2222-222222222222}
+    backup.target.caSecretName: {wrong: nothing}
+    backup.target.credentialsSecretName: {wrong: nothing, others: agency-a-key}
+    backup.target.folder: {wrong: /mnt/backups}
+    backup.target.gcs.bucket: {wrong: nothing}
+    backup.target.gcs.endpoint: {wrong: "https://nowhere.example"}
+    backup.target.gcs.prefix: {usual: trade}
+    backup.target.proxy: {wrong: "http://nowhere.example:3128"}
+    backup.target.s3.bucket: {wrong: nothing}
+    backup.target.s3.endpoint: {wrong: "https://nowhere.example"}
+    backup.target.s3.prefix: {usual: trade}
+    backup.target.s3.region: {wrong: nowhere}
+    backup.target.s3.roleArn: {wrong: "arn:aws:iam::1:role/nobody"}
+    backup.target.s3.serverSideEncryption.kmsKeyId: {wrong: nothing}
+    backup.target.s3.stsEndpoint: {wrong: "https://nowhere.example"}
     chainId: {usual: 30304, others: 20260}
     cryptography: {usual: SM}
     image: {usual: &image "localhost/althing/node:0.1.0"}
@@ -116,6 +147,7 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
+    template.env: {usual: {RUST_BACKTRACE: "1"}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
@@ -165,6 +197,7 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
+    template.env: {usual: {RUST_BACKTRACE: "1"}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
@@ -267,14 +300,33 @@ values:
     serviceAccountName: {wrong: nothing, others: althing-operator}
     settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
     encryption.secretName: {wrong: nothing}
-    backup.endpoint: {wrong: "https://nowhere.example"}
-    backup.every: {wrong: often, small: 1s, large: 366d}
-    backup.fullEvery: {wrong: weekly, small: 1s, large: 366d}
-    backup.keep: {small: 1, large: 1000}
-    backup.region: {wrong: nowhere}
+    backup.disabled: {usual: true}
+    backup.encryptionKeySecretName: {wrong: nothing, others: althing.backup}
     backup.restoreFrom: {wrong: "2222222222222222"}
-    backup.secretName: {wrong: nothing}
-    backup.target: {wrong: /mnt/backups}
+    backup.schedule.every: {wrong: often, small: 1s, large: 366d}
+    backup.schedule.fullEvery: {wrong: weekly, small: 1s, large: 366d}
+    backup.schedule.keep: {small: 1, large: 1000}
+    backup.schedule.verifyEvery: {wrong: weekly, large: 366d}
+    backup.target.azure.account: {wrong: nobody}
+    backup.target.azure.clientId: {wrong: 22222222-2222-2222-2222-222222222222}
+    backup.target.azure.container: {wrong: nothing}
+    backup.target.azure.endpoint: {wrong: "https://nowhere.example"}
+    backup.target.azure.prefix: {usual: trade}
+    backup.target.azure.tenantId: {wrong: 22222222-2222-2222-2222-222222222222}
+    backup.target.caSecretName: {wrong: nothing}
+    backup.target.credentialsSecretName: {wrong: nothing, others: agency-a-key}
+    backup.target.folder: {wrong: /mnt/backups}
+    backup.target.gcs.bucket: {wrong: nothing}
+    backup.target.gcs.endpoint: {wrong: "https://nowhere.example"}
+    backup.target.gcs.prefix: {usual: trade}
+    backup.target.proxy: {wrong: "http://nowhere.example:3128"}
+    backup.target.s3.bucket: {wrong: nothing}
+    backup.target.s3.endpoint: {wrong: "https://nowhere.example"}
+    backup.target.s3.prefix: {usual: trade}
+    backup.target.s3.region: {wrong: nowhere}
+    backup.target.s3.roleArn: {wrong: "arn:aws:iam::1:role/nobody"}
+    backup.target.s3.serverSideEncryption.kmsKeyId: {wrong: nothing}
+    backup.target.s3.stsEndpoint: {wrong: "https://nowhere.example"}
     storage.connection.caSecretName: {wrong: nothing}
     storage.connection.secretName: {wrong: nothing}
     storage.engine: {usual: RocksDB, wrong: PostgreSQL}
@@ -292,6 +344,7 @@ values:
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
     "template.egress.allow[].port": {usual: 443}
     template.egress.networks: {usual: [192.0.2.0/24], wrong: [bank.example]}
+    template.env: {usual: {RUST_BACKTRACE: "1"}, wrong: {LD_PRELOAD: /tmp/library.so}}
     "template.imagePullSecrets[].name": {usual: registry}
     template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}

@@ -214,7 +214,10 @@ async fn up_fails_while_a_group_is_below_its_declared_checkpoint() {
 #[tokio::test]
 async fn new_machine_gives_up_no_backup_by_itself() {
     let _room = room::enter().await;
-    let mut scene = Scene::start(1, 1, |it| it.backups.get_mut(&0).unwrap().spec["keep"] = 1.into()).await;
+    let mut scene = Scene::start(1, 1, |it| {
+        it.backups.get_mut(&0).unwrap().spec["schedule"]["keep"] = 1.into()
+    })
+    .await;
     scene.commit().await;
     scene.althing("backup").await.unwrap();
     let saved = scene.listed().await;
@@ -442,8 +445,10 @@ async fn schedule_goes_on_after_an_outage_of_s3() {
     let endpoint = format!("http://127.0.0.1:{}", s3.port());
     let mut scene = Scene::start(1, 1, |it| {
         let plan = it.backups.get_mut(&0).unwrap();
-        plan.spec =
-            json!({"target": format!("s3://{}/trade", S3::BUCKET), "endpoint": endpoint, "every": "1s", "keep": 1});
+        plan.spec = json!({
+            "target": {"s3": {"bucket": S3::BUCKET, "prefix": "trade", "endpoint": endpoint}},
+            "schedule": {"every": "1s", "keep": 1},
+        });
         plan.secret["access-key-id"] = S3::ACCESS_KEY.into();
         plan.secret["secret-access-key"] = S3::SECRET_KEY.into();
     })

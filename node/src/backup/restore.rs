@@ -73,7 +73,7 @@ pub(crate) fn restore_missing(
                     format!("has no ledger, and restores none yet: {why} (docs/operations/ledger-backups.md)")
                 } else {
                     format!(
-                        "has no ledger and cannot read its backups: {}. It tries again; without spec.backup, the node fetches the ledger from its \
+                        "has no ledger and cannot read its backups: {}. It tries again; with spec.backup.disabled, the node fetches the ledger from its \
                          peers (docs/operations/ledger-backups.md)",
                         one_line(&why)
                     )

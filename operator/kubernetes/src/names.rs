@@ -67,6 +67,9 @@ pub mod label {
 pub mod annotation {
     /// The annotation on a node's pod that records its startup settings as JSON ([`crate::lower::PodProcess`]).
     pub const PROCESS: &str = "althing.dev/process";
+    /// The annotation on a node's pod that runs under the ServiceAccount of the Consortium's `spec.backup`. It shows that the
+    /// account's label was checked for the Consortium, and not for the Node.
+    pub const INHERITED_ACCOUNT: &str = "althing.dev/inherited-account";
     /// The annotation on a node's ConfigMap and StatefulSet that records the image which the node last ran
     /// successfully. The node keeps that image when the operator's default changes, or when the image is removed from
     /// its manifest.

@@ -3,7 +3,7 @@
 
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Node, Template};
-use althing_operator::controller::template;
+use althing_operator::controller::{backup, template};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::{Container, Endpoint, Folders, LogTarget, Placement, Ports, RpcSecurity};
@@ -30,7 +30,7 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
         let mut template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
         // Egress rules are not part of the pod, so changing them must not restart it.
         template.egress = None;
-        let account = &node.spec.service_account_name;
+        let account = backup::account_of(manifests, name);
         let is_customised = template != Template::default() || account.is_some();
         let container = Container {
             template: is_customised.then(|| keccak256(json!([template, account]).to_string())),

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use althing_operator::controller::backup::node_secrets;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::Namespace;
 use althing_operator::plan::{GivenSecret, NamespacePlan, SecretFaults};
@@ -16,8 +17,8 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
     let Some(manifests) = all.namespaces.get(namespace) else {
         return SecretFaults::new();
     };
-    let of_nodes = manifests.nodes.iter().flat_map(|(name, node)| {
-        let secrets = GivenSecret::of_node(&node.spec, false).into_iter();
+    let of_nodes = manifests.nodes.keys().flat_map(|name| {
+        let secrets = node_secrets(manifests, name, false).into_iter();
         secrets.map(|secret| (ObjectRef::Node(name.clone()), secret))
     });
     let of_bridges = manifests.bridges.iter().flat_map(|(name, bridge)| {
@@ -61,14 +62,13 @@ pub(super) fn write(layout: &Layout, all: &Manifests, plan: &NamespacePlan) -> R
         for (folder, files) in GivenSecret::NODE_FOLDERS {
             let secrets = plan.desired.secrets.get(&process.node).into_iter().flatten();
             let secrets: Vec<_> = secrets.filter(|it| it.folder == folder).cloned().collect();
-            if secrets.is_empty() {
-                files
-                    .iter()
-                    .map(|file| home.join(folder).join(file))
-                    .filter(|it| it.is_file())
-                    .try_for_each(|it| durable::remove(&it))?;
-            }
             write_files(&home, all, &plan.namespace, &secrets)?;
+            files
+                .iter()
+                .filter(|file| !secrets.iter().any(|it| it.files.contains(*file)))
+                .map(|file| home.join(folder).join(file))
+                .filter(|it| it.is_file())
+                .try_for_each(|it| durable::remove(&it))?;
         }
     }
     Ok(())

@@ -9,6 +9,7 @@
 
 pub mod agency;
 pub mod attestation;
+pub mod backup;
 pub mod bridge;
 pub mod certificate;
 mod checkpoint;

@@ -23,6 +23,14 @@ const RESERVED: [&str; 7] = [
 ];
 /// The maximum size of an annotation's value in a template. Each annotation is copied to about ten objects per node.
 const ANNOTATION_BYTES_MAX: usize = 1024;
+/// The environment variables that a template may set, each with its smallest and largest value. None may load code, as
+/// `LD_PRELOAD` does, or name a file, a server or a role: the pod has the node's key and the Consortium's credentials.
+const VARIABLES: [(&str, u32, u32); 4] = [
+    ("MIMALLOC_PURGE_DELAY", 0, 3_600_000),
+    ("RAYON_NUM_THREADS", 1, 256),
+    ("RUST_BACKTRACE", 0, 1),
+    ("TOKIO_WORKER_THREADS", 1, 256),
+];
 const NAME: &str = "up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
 
 /// Returns an object's effective `spec.template`: its own, merged over those of its parents. Invalid templates are
@@ -43,6 +51,7 @@ fn merge(base: Template, layer: Template) -> Template {
         tolerations: layer.tolerations.or(base.tolerations),
         priority_class_name: layer.priority_class_name.or(base.priority_class_name),
         image_pull_secrets: layer.image_pull_secrets.or(base.image_pull_secrets),
+        env: both(base.env, layer.env),
         sealers_apart: layer.sealers_apart.or(base.sealers_apart),
         egress: layer.egress.or(base.egress),
     }
@@ -55,6 +64,7 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
     check_labels("spec.template.labels", &template.labels)?;
     check_labels("spec.template.nodeSelector", &template.node_selector)?;
     check_annotations("spec.template.annotations", &template.annotations)?;
+    check_environment(&template.env)?;
     template.egress.iter().try_for_each(check_egress)?;
     template.tolerations.iter().flatten().try_for_each(check_toleration)
 }
@@ -81,6 +91,25 @@ fn check_labels(field: &str, map: &BTreeMap<String, String>) -> Outcome<()> {
         Some((key, value)) => Err(Hold::field(&format!("{field}[{key}]"), format!("{value:?}"), NAME)),
         None => Ok(()),
     }
+}
+
+fn check_environment(variables: &BTreeMap<String, String>) -> Outcome<()> {
+    let field = "spec.template.env";
+    for (name, value) in variables {
+        let Some((_, min, max)) = VARIABLES.into_iter().find(|(known, ..)| *known == name.as_str()) else {
+            let found = format!("the name {:?}", format!("{name:.100}"));
+            let names = VARIABLES.map(|(known, ..)| known).join(", ");
+            let accepted = format!("{names}; a proxy or a role belongs in spec.backup.target");
+            return Err(Hold::field(field, found, &accepted));
+        };
+        let is_valid = |number: u32| (min..=max).contains(&number) && number.to_string().len() == value.len();
+        if !value.parse().is_ok_and(is_valid) {
+            let found = format!("{:?}", format!("{value:.100}"));
+            let accepted = format!("a whole number from {min} to {max}");
+            return Err(Hold::field(&format!("{field}[{name}]"), found, &accepted));
+        }
+    }
+    Ok(())
 }
 
 fn check_egress(egress: &Egress) -> Outcome<()> {
@@ -205,6 +234,23 @@ mod tests {
             assert!(!is_accepted(json!({"allow": [{"network": network}]})), "{network}");
         }
         assert!(!is_accepted(json!({"allow": [{}]})), "it would allow everything");
+    }
+
+    #[test]
+    fn environment_cannot_load_code_or_name_a_file_or_a_server() {
+        let is_accepted = |name: &str, value: &str| check(Some(&template(json!({"env": {name: value}})))).is_ok();
+        assert!(is_accepted("TOKIO_WORKER_THREADS", "4"));
+        for name in [
+            "LD_PRELOAD",
+            "HTTPS_PROXY",
+            "AWS_ROLE_ARN",
+            "AWS_WEB_IDENTITY_TOKEN_FILE",
+        ] {
+            assert!(!is_accepted(name, "1"), "{name}");
+        }
+        for value in ["$(TOKEN)", "", "0", "04", "257"] {
+            assert!(!is_accepted("TOKIO_WORKER_THREADS", value), "{value}");
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_crds::v1alpha1::DeletionPolicy;
+use althing_crds::v1alpha1::{ConsortiumBackup, DeletionPolicy};
 use jiff::Timestamp;
 
 use crate::controller::agency::Orders;
@@ -122,12 +122,20 @@ fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
 /// missing or invalid.
 fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &ObjectRef) -> Option<()> {
     let written = manifests.nodes.get(object.name()).map(|node| node.spec.deletion_policy);
+    let consortium = manifests.consortiums.get(object.name());
+    let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
     manifests
         .get_mut(object)?
         .restore_spec(observed.accepted.get(object)?)?;
     // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
     if let (ObjectRef::Node(name), Some(written @ (None | Some(DeletionPolicy::Retain)))) = (object, written) {
         manifests.nodes.get_mut(name)?.spec.deletion_policy = written;
+    }
+    // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
+    if let ObjectRef::Consortium(name) = object {
+        let backup = &mut manifests.consortiums.get_mut(name)?.spec.backup;
+        let stored = backup.take().zip(recipients);
+        *backup = stored.map(|(stored, recipients)| ConsortiumBackup { recipients, ..stored });
     }
     Some(())
 }

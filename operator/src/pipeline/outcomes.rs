@@ -11,7 +11,7 @@ use crate::controller::bridge::BridgeFacts;
 use crate::controller::consortium::{self, ChainFacts};
 use crate::controller::group::{self, GroupFacts};
 use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
-use crate::controller::{Context, Hold, Outcome, inherited};
+use crate::controller::{Context, Hold, Outcome, backup, inherited};
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName};
 use crate::status::{ObjectRef, Reason};
 
@@ -35,6 +35,7 @@ impl Outcomes {
         let manifests = ctx.manifests;
         let chains = each(&manifests.consortiums, |name, object| {
             let valid = consortium::validate(name, object)?;
+            backup::check_consortium(ctx, name, &object.spec)?;
             inherited::check_new_image(ctx, &ObjectRef::Consortium(name.clone()))?;
             consortium::plan(ctx, valid, &mut orders.keys, &mut orders.certificates)
         });

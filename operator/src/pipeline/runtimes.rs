@@ -22,7 +22,7 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::peer_limits::{GroupSealers, peer_limit_fault};
 use crate::pipeline::revocations::{self, RevocationsByConsortium};
 use crate::pipeline::signing::internal_address;
-use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
+use crate::plan::{FileContent, GivenSecret, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
 /// How long after a Group's creation a node delays its start while that group cannot be planned yet.
@@ -197,11 +197,7 @@ impl Outcomes {
                 .collect(),
             container: own.endpoint.container_for(&own.spec.container),
             restart_digest: files.restart_digest,
-            secrets: own
-                .secrets
-                .iter()
-                .map(|it| (it.folder.to_owned(), it.name.clone()))
-                .collect(),
+            secrets: own.secrets.iter().map(GivenSecret::mount).collect(),
         };
         let network = NodeNetwork {
             node: name.clone(),

@@ -1,7 +1,8 @@
 //! Secrets that users create and name in their manifests, such as database credentials.
 //!
 //! A plan holds only the names of these Secrets. The edge checks each one, reports problems in the next observation, and delivers the
-//! listed keys to the node or agent as files. The constructors of [`GivenSecret`] list every kind of such a Secret.
+//! listed keys to the node or agent as files. The constructors of [`GivenSecret`] and [`crate::controller::backup`] list every kind of
+//! such a Secret.
 
 use althing_crds::v1alpha1::{NodeSpec, NodeStorage, StorageEngine, StoreConnection};
 use althing_types::store::{CA_FILE, CLIENT_FILE, URI_FILE};
@@ -22,9 +23,28 @@ pub enum SecretLabel {
     User,
     /// The Node that uses the Secret, or its Agency, whose nodes may then all use it.
     UserOrAgency,
+    /// Only the Consortium that has `spec.backup`. Its backup pods and the nodes that use its target may then use it.
+    Consortium,
 }
 
-/// A user's Secret that a Node or a Bridge names, with the rules for checking and delivering it.
+/// A user's ServiceAccount that a pod runs as. It needs the same label as a Secret.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub struct GivenAccount {
+    pub name: String,
+    pub label: SecretLabel,
+}
+
+impl GivenAccount {
+    /// Returns the manifest's field that names the account, for messages.
+    pub fn field(&self) -> &'static str {
+        match self.label {
+            SecretLabel::Consortium => "the Consortium's spec.backup.serviceAccountName",
+            SecretLabel::User | SecretLabel::UserOrAgency => "spec.serviceAccountName",
+        }
+    }
+}
+
+/// A user's Secret that a manifest names, with the rules for checking and delivering it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct GivenSecret {
     /// The manifest's field that names the Secret, for messages.
@@ -46,6 +66,9 @@ pub struct GivenSecret {
 }
 
 impl GivenSecret {
+    /// The field that names the certificate authority of a backup target.
+    pub(crate) const BACKUP_CA_FIELD: &str = "spec.backup.target.caSecretName";
+
     /// Every folder in which a node outside a container can have the files of a Secret, with their possible names.
     pub const NODE_FOLDERS: [(&str, &[&str]); 3] = [
         (CONNECTION_FOLDER, &[URI_FILE, CLIENT_FILE, CA_FILE]),
@@ -53,7 +76,7 @@ impl GivenSecret {
         (backup::SECRET_FOLDER, backup::SECRET_FILES),
     ];
 
-    /// Lists the Secrets that a Node names.
+    /// Lists the Secrets that a Node names, except those of its backups, which it can also inherit.
     pub fn of_node(spec: &NodeSpec, is_in_container: bool) -> Vec<Self> {
         let mut secrets = vec![];
         if let Some(storage) = &spec.storage
@@ -67,15 +90,6 @@ impl GivenSecret {
             label: Some(SecretLabel::UserOrAgency),
             folder: encryption::KEY_FOLDER,
             files: encryption::FILES,
-            required_key: None,
-            blocks_start: false,
-        }));
-        secrets.extend(spec.backup.iter().map(|it| Self {
-            field: "spec.backup.secretName",
-            name: it.secret_name.clone(),
-            label: Some(SecretLabel::UserOrAgency),
-            folder: backup::SECRET_FOLDER,
-            files: backup::SECRET_FILES,
             required_key: None,
             blocks_start: false,
         }));
@@ -108,6 +122,17 @@ impl GivenSecret {
             blocks_start: true,
         }));
         secrets
+    }
+
+    /// Returns where the Secret is mounted and its name, as a process records them. A change of either restarts the node.
+    pub(crate) fn mount(&self) -> (String, String) {
+        // This authority may be added from the Secret that is already mounted for the credentials.
+        let path = if self.field == Self::BACKUP_CA_FIELD {
+            format!("{}/{}", self.folder, backup::CA_FILE)
+        } else {
+            self.folder.to_owned()
+        };
+        (path, self.name.clone())
     }
 
     /// Describes the Secret `name` as the source of a bridge's foreign endpoints.

@@ -34,7 +34,7 @@ use serde::{Serialize, Serializer};
 pub use attestation::{AttestationOrder, AttestationRecord, Attestations, UnsignedStatement};
 pub use disruption::{Disruption, DisruptionReason, HeldLease, Verdict};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
-pub use given::{GivenSecret, SecretLabel, connection_folder};
+pub use given::{GivenAccount, GivenSecret, SecretLabel, connection_folder};
 pub use identity::{
     CertificateOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey, RequestOrder,
 };

@@ -16,7 +16,7 @@ use crate::name::{AgencyName, AgentName, GroupName, NodeName};
 use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
-use crate::plan::{DisruptionReason, GivenSecret, Identity, PublicKey};
+use crate::plan::{DisruptionReason, GivenAccount, GivenSecret, Identity, PublicKey};
 use crate::status::{ObjectRef, ObjectStatus};
 
 /// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
@@ -59,8 +59,8 @@ pub struct Observed {
     pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
-    /// For each Node and the ServiceAccount that it names but cannot use, a message with the cause and the remedy.
-    pub account_faults: BTreeMap<(NodeName, String), String>,
+    /// For each Node and the ServiceAccount that it names or inherits but cannot use, a message with the cause and the remedy.
+    pub account_faults: BTreeMap<(NodeName, GivenAccount), String>,
     /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The process of each node that has been started, including processes that have since stopped.

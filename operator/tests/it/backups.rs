@@ -17,11 +17,8 @@ use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample}
 const NODE: &str = "node-3";
 
 fn backup(spec: &mut NodeSpec) -> &mut NodeBackup {
-    spec.backup.get_or_insert_with(|| NodeBackup {
-        target: "s3://ledgers/trade".to_owned(),
-        secret_name: "backups".to_owned(),
-        ..NodeBackup::default()
-    })
+    let own = json!({"target": {"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"}, "encryptionKeySecretName": "key"});
+    spec.backup.get_or_insert(serde_json::from_value(own).unwrap())
 }
 
 fn with_backup(all: &Manifests, change: impl FnOnce(&mut NodeSpec)) -> Manifests {
@@ -59,9 +56,9 @@ fn new_cluster() -> MemoryEdge {
 fn every_field_reaches_a_node_with_a_database() {
     let all = with_backup(&sample(), |spec| {
         let backup = backup(spec);
-        (backup.endpoint, backup.region) = (Some("https://s3:8333".to_owned()), Some("north".to_owned()));
-        (backup.every, backup.full_every) = (Some("15m".to_owned()), Some("2d".to_owned()));
-        backup.keep = Some(5);
+        let s3 = json!({"bucket": "ledgers", "prefix": "trade", "endpoint": "https://s3:8333", "region": "north"});
+        backup.target.as_mut().unwrap().s3 = serde_json::from_value(s3).unwrap();
+        backup.schedule = serde_json::from_value(json!({"every": "15m", "fullEvery": "2d", "keep": 5})).unwrap();
         backup.restore_from = Some("0123456789abcdef".to_owned());
         let storage = json!({"engine": "PostgreSQL", "connection": {"secretName": "database"}});
         spec.storage = serde_json::from_value(storage).unwrap();
@@ -76,18 +73,24 @@ fn every_field_reaches_a_node_with_a_database() {
         full_interval_seconds: 172_800,
         keep: 5,
         restore_from: "0123456789abcdef".to_owned(),
+        ..BackupConfig::default()
     };
     assert_eq!(config(&plan), expected);
 }
 
 #[test]
 fn node_stays_as_it_is_when_its_backups_cannot_work() {
-    let in_folder: fn(&mut NodeSpec) = |spec| backup(spec).target = "/backups".to_owned();
+    let in_folder: fn(&mut NodeSpec) =
+        |spec| backup(spec).target = serde_json::from_value(json!({"folder": "/backups"})).unwrap();
     for (change, words) in [
         (in_folder, "which no pod has"),
         (
-            |spec| backup(spec).every = Some("often".to_owned()),
-            "spec.backup.every",
+            |spec| backup(spec).schedule.get_or_insert_default().every = Some("often".to_owned()),
+            "spec.backup.schedule.every",
+        ),
+        (
+            |spec| backup(spec).target.as_mut().unwrap().credentials_secret_name = None,
+            "spec.serviceAccountName",
         ),
     ] {
         let (all, mut edge) = running_in_cluster();

@@ -20,6 +20,7 @@ mod gate;
 mod groups;
 mod histories;
 mod in_force;
+mod inherited_backups;
 mod leases;
 mod manifests;
 mod requests;

@@ -59,7 +59,7 @@ fn changes_wait_while_the_data_key_fails() {
         ("log", json!({"maxFileSizeMb": 7})),
         (
             "backup",
-            json!({"target": "s3://ledgers/trade", "secretName": "backups"}),
+            json!({"target": {"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"}, "encryptionKeySecretName": "key"}),
         ),
     ] {
         let why = held(&mut edge, &with(&all, field, value)).unwrap();

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use althing_cli::paths::manifest_files;
+use althing_operator::controller::backup;
 use althing_operator::manifest::{self, FILE_BYTES_MAX, Manifests, SourceFile};
 use althing_operator::name::Namespace;
 use anyhow::{Context, bail};
@@ -33,7 +34,7 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Manifests> {
 }
 
 /// Reads manifests with [`read`], and fails if a namespace has no Consortium, which suggests that the set is
-/// incomplete.
+/// incomplete, or if a Consortium has `spec.backup`.
 ///
 /// `up` stops every node that its manifests do not declare. Passing only an additional file, as one would to `kubectl
 /// apply`, would therefore stop all nodes.
@@ -45,6 +46,12 @@ pub(super) fn read_whole(path: &Path) -> anyhow::Result<Manifests> {
              out: put this one into the folder of the others, and give that folder to -f",
             path.display(),
             part.namespace
+        );
+    }
+    if let Some((name, _)) = manifests.namespaces.values().find_map(backup::declared) {
+        bail!(
+            "Consortium {name} has spec.backup, which works only on Kubernetes; nothing was done. Remove it, and give a Node a spec.backup \
+             with a target instead (docs/operations/ledger-backups.md)"
         );
     }
     Ok(manifests)
@@ -75,6 +82,16 @@ mod tests {
         assert!(read_whole(&sample).is_ok());
         let refusal = read_whole(&sample.join("groups.yaml")).unwrap_err().to_string();
         assert!(refusal.contains("no Consortium in namespace trade"), "{refusal}");
+    }
+
+    #[test]
+    fn backup_of_a_consortium_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let text = "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {name: trade}\n\
+            spec: {chainId: 20260, registrar: {managed: {}}, backup: {target: {s3: {bucket: ledgers}}, recipients: [age1a]}}";
+        fs::write(folder.path().join("trade.yaml"), text).unwrap();
+        let refusal = read_whole(folder.path()).unwrap_err().to_string();
+        assert!(refusal.contains("only on Kubernetes"), "{refusal}");
     }
 
     #[test]

@@ -70,7 +70,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     let secret = secret.replace("=SECRET", &format!("={}", S3::SECRET_KEY));
     reader.types(&secret).await?;
     let mut node: Value = serde_yaml::from_str(&block(PAGE, "## Set it up", "yaml")?)?;
-    node["spec"]["backup"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
+    node["spec"]["backup"]["target"]["s3"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
     let git = git.replace(NODE_0, &format!("{NODE_0}backup: {}, ", node["spec"]["backup"]));
     home.apply(&git).await?;
     case.eventually("the backup of the start, and the mark", CONVERGED, || async {

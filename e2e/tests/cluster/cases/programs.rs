@@ -63,7 +63,10 @@ async fn break_cluster(case: &Case, endpoint: &str) -> anyhow::Result<()> {
         "stringData": {"encryption-key": "k".repeat(32), "access-key-id": S3::ACCESS_KEY, "secret-access-key": "wrong"},
     });
     case.apply(&secret.to_string()).await?;
-    let backup = json!({"target": "s3://no-such-bucket/trade", "endpoint": endpoint, "secretName": "ledger-backups"});
+    let backup = json!({
+        "target": {"s3": {"bucket": "no-such-bucket", "endpoint": endpoint}, "credentialsSecretName": "ledger-backups"},
+        "encryptionKeySecretName": "ledger-backups",
+    });
     case.patch("ledgernode/node-0", &json!({"spec": {"backup": backup}}))
         .await?;
     let plugin = Plugin::new(case)?;

@@ -148,6 +148,8 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     answers("ledgernode/node-0", json!({"log": {"level": "Debug"}}), "patched").await?;
     let template = json!({"template": {"annotations": {"inject": "true"}}});
     answers("ledgernode/node-0", template.clone(), "right to create pods").await?;
+    let backup = json!({"backup": {"target": {"s3": {"bucket": "theirs"}}, "recipients": ["age1a"]}});
+    answers("consortium/trade", backup, "a copy of all keys").await?;
     grant("platform", "pods").await?;
     for object in ["consortium/trade", "agency/agency-a", "ledgernode/node-0"] {
         answers(object, template.clone(), "patched").await?;

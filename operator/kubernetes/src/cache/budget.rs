@@ -173,6 +173,7 @@ fn template_copies<'a>(objects: impl Iterator<Item = &'a dyn Object>) -> usize {
             &it.tolerations,
             &it.priority_class_name,
             &it.image_pull_secrets,
+            &it.env,
         ));
         let of_kind: &mut usize = largest.entry(object.kind()).or_default();
         *of_kind = (CHILDREN * metadata + placement.map_or(0, |text| cost::cached(&text))).max(*of_kind);

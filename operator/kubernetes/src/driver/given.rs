@@ -1,22 +1,26 @@
-//! Checks that the Secrets and ServiceAccounts which Nodes and Bridges name exist and are labelled for them. Only their labels are read.
+//! Checks that the Secrets and ServiceAccounts which manifests name exist and are labelled for them. Only their labels are read.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_operator::controller::backup;
 use althing_operator::controller::bridge::recorded_agents;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
-use althing_operator::plan::{GivenSecret, SecretFaults, SecretLabel};
+use althing_operator::plan::backup::BackupAccess;
+use althing_operator::plan::{GivenAccount, GivenSecret, SecretFaults, SecretLabel};
 use althing_operator::status::ObjectRef;
+use serde_json::Value;
 
 use super::snapshot::NamespaceSnapshot;
 use crate::apply::{WriteError, Writer};
 use crate::cache::NamespaceObjects;
 use crate::child::ChildKind;
 use crate::lower::is_given;
-use crate::names::{self, label};
+use crate::names::{self, annotation, label};
 use crate::observe::child;
 
-/// Finds the Secrets that a Node or Bridge names but that are missing, or lack the label that lets that manifest use
+/// Finds the Secrets that a manifest names but that are missing, or lack the label that lets that manifest use
 /// them.
 ///
 /// These Secrets are not watched, so each check costs a request. A Secret is therefore checked only until a StatefulSet
@@ -27,8 +31,15 @@ pub(super) async fn secret_faults(
     manifests: &NamespaceManifests,
 ) -> Result<SecretFaults, WriteError> {
     let mut faults = SecretFaults::new();
+    let mut known = BTreeMap::new();
     for (user, secret) in unmounted(objects, manifests) {
-        let labels = writer.secret_labels(manifests.namespace.as_str(), &secret.name).await?;
+        let labels = match known.entry(secret.name.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                let labels = writer.secret_labels(manifests.namespace.as_str(), &secret.name).await?;
+                entry.insert(labels)
+            }
+        };
         if let Some(fault) = label_fault(manifests, &user, &secret, labels.as_ref()) {
             faults.insert((user, secret), fault);
         }
@@ -37,16 +48,34 @@ pub(super) async fn secret_faults(
 }
 
 /// Lists the user-provided Secrets that the StatefulSet of a node or bridge agent (relayer) should mount and does not,
-/// each with the manifest that names it.
+/// each with the manifest that uses it. Those of a Consortium's `spec.backup` are also listed for the Consortium, until any
+/// node mounts them.
 fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTreeSet<(ObjectRef, GivenSecret)> {
     let mut unmounted = BTreeSet::new();
-    let mut add = |user, set: String, secret| {
-        if child(objects, ChildKind::StatefulSet, &set).is_none_or(|set| !is_given(&set, &secret)) {
+    let is_mounted = |set: &str, secret: &GivenSecret| {
+        child(objects, ChildKind::StatefulSet, set).is_some_and(|set| is_given(&set, secret))
+    };
+    if let Some((name, declared)) = backup::declared(manifests) {
+        for secret in backup::of_keys(declared).into_iter().flat_map(|access| access.secrets) {
+            if !manifests
+                .nodes
+                .keys()
+                .any(|node| is_mounted(&names::node(node), &secret))
+            {
+                unmounted.insert((ObjectRef::Consortium(name.clone()), secret));
+            }
+        }
+    }
+    let mut add = |user, set: String, secret: GivenSecret| {
+        if !is_mounted(&set, &secret) {
             unmounted.insert((user, secret));
         }
     };
-    for (name, node) in &manifests.nodes {
-        for secret in GivenSecret::of_node(&node.spec, true) {
+    // The operator generates this key only after it has read the target. Until then, `lacking` holds back restarts.
+    let generated = backup::generated_key();
+    for name in manifests.nodes.keys() {
+        let secrets = backup::node_secrets(manifests, name, true);
+        for secret in secrets.into_iter().filter(|it| *it != generated) {
             add(ObjectRef::Node(name.clone()), names::node(name), secret);
         }
     }
@@ -67,61 +96,96 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
     unmounted
 }
 
-/// Finds the ServiceAccounts that Nodes name but may not use. Like a Secret, an account is checked only until the
+/// Finds the ServiceAccounts that Nodes name or inherit but may not use. Like a Secret, an account is checked only until the
 /// node's StatefulSet has it.
 pub(super) async fn account_faults(
     writer: &Writer,
     objects: &NamespaceObjects,
     manifests: &NamespaceManifests,
-) -> Result<BTreeMap<(NodeName, String), String>, WriteError> {
+) -> Result<BTreeMap<(NodeName, GivenAccount), String>, WriteError> {
     let mut faults = BTreeMap::new();
-    for (name, node) in &manifests.nodes {
-        let Some(account) = &node.spec.service_account_name else {
+    for name in manifests.nodes.keys() {
+        let Some(account) = backup::account_of(manifests, name) else {
             continue;
         };
-        let is_in_use = child(objects, ChildKind::StatefulSet, &names::node(name)).is_some_and(|set| {
-            set.pointer("/spec/template/spec/serviceAccountName")
-                .is_some_and(|it| it == account)
-        });
-        if is_in_use {
+        if child(objects, ChildKind::StatefulSet, &names::node(name)).is_some_and(|set| runs_as(&set, &account)) {
             continue;
         }
-        let labels = writer.account_labels(manifests.namespace.as_str(), account).await?;
-        if let Some(fault) = account_fault(manifests, name, account, labels.as_ref()) {
-            faults.insert((name.clone(), account.clone()), fault);
+        if let Some(fault) = check_account(writer, manifests, &ObjectRef::Node(name.clone()), &account).await? {
+            faults.insert((name.clone(), account), fault);
         }
     }
     Ok(faults)
 }
 
-/// Explains why `node` cannot use the ServiceAccount `name`, or returns `None` if it can. `labels` is `None` for a
-/// missing account.
+/// Returns whether the StatefulSet `set` already has this account, by the same label. A Node that has inherited an account
+/// must not keep it for a target of its own by naming it.
+fn runs_as(set: &Value, account: &GivenAccount) -> bool {
+    let pod = &set["spec"]["template"];
+    let is_inherited = pod["metadata"]["annotations"][annotation::INHERITED_ACCOUNT].is_string();
+    pod["spec"]["serviceAccountName"] == account.name && is_inherited == (account.label == SecretLabel::Consortium)
+}
+
+/// Explains why a backup pod of the Consortium or Node `user` must not get the Secrets and the ServiceAccount of `access`,
+/// or returns `None` if it may.
+pub(super) async fn backup_fault(
+    writer: &Writer,
+    manifests: &NamespaceManifests,
+    user: &ObjectRef,
+    access: &BackupAccess,
+) -> Result<Option<String>, WriteError> {
+    for secret in &access.secrets {
+        let labels = writer.secret_labels(manifests.namespace.as_str(), &secret.name).await?;
+        if let Some(fault) = label_fault(manifests, user, secret, labels.as_ref()) {
+            return Ok(Some(format!("{}: {fault}", secret.field)));
+        }
+    }
+    let Some(name) = access.service_account.clone() else {
+        return Ok(None);
+    };
+    let label = match user {
+        ObjectRef::Node(node) => backup::account_of(manifests, node).map_or(SecretLabel::UserOrAgency, |it| it.label),
+        _ => SecretLabel::Consortium,
+    };
+    let account = GivenAccount { name, label };
+    let fault = check_account(writer, manifests, user, &account).await?;
+    Ok(fault.map(|fault| format!("{}: {fault}", account.field())))
+}
+
+/// Reads the labels of a ServiceAccount, and returns its [`account_fault`].
+async fn check_account(
+    writer: &Writer,
+    manifests: &NamespaceManifests,
+    user: &ObjectRef,
+    account: &GivenAccount,
+) -> Result<Option<String>, WriteError> {
+    let labels = writer
+        .account_labels(manifests.namespace.as_str(), &account.name)
+        .await?;
+    Ok(account_fault(manifests, user, account, labels.as_ref()))
+}
+
+/// Explains why `user` cannot use a ServiceAccount, or returns `None` if it can. `labels` is `None` for a missing account.
 fn account_fault(
     manifests: &NamespaceManifests,
-    node: &NodeName,
-    name: &str,
+    user: &ObjectRef,
+    account: &GivenAccount,
     labels: Option<&BTreeMap<String, String>>,
 ) -> Option<String> {
-    let user = ObjectRef::Node(node.clone());
+    let name = account.name.as_str();
     let Some(labels) = labels else {
         return Some(format!(
             "ServiceAccount {name} is not in this namespace; make it, with the label {}={}",
             label::SECRET_OF,
-            label_value(&user)
+            label_value(&labelled_for(manifests, user, account.label))
         ));
     };
     if labels.get(label::NAME).is_some_and(|it| it == label::ALTHING_OPERATOR) {
         return Some(format!(
-            "ServiceAccount {name} belongs to the operator; make another one for the node"
+            "ServiceAccount {name} belongs to the operator; make another one"
         ));
     }
-    unlabelled(
-        manifests,
-        &user,
-        ("ServiceAccount", name),
-        SecretLabel::UserOrAgency,
-        labels,
-    )
+    unlabelled(manifests, user, ("ServiceAccount", name), account.label, labels)
 }
 
 /// Checks a node's Secrets and ServiceAccount again before its pod is replaced, and explains why the next pod would lack one.
@@ -129,14 +193,10 @@ fn account_fault(
 /// A dry run of the pod does not check mounts, and no watch reports that such a Secret has been deleted.
 pub(super) async fn lacking(writer: &Writer, snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<String> {
     let manifests = &snapshot.cached.manifests;
-    let spec = manifests.nodes.get(node).map(|it| &it.spec);
-    if let Some(account) = spec.and_then(|it| it.service_account_name.as_ref()) {
-        let fault = match writer.account_labels(manifests.namespace.as_str(), account).await {
-            Ok(labels) => account_fault(manifests, node, account, labels.as_ref()),
-            Err(error) => Some(error.to_string()),
-        };
-        if let Some(fault) = fault {
-            return Some(format!("its next pod cannot use spec.serviceAccountName: {fault}"));
+    if let Some(account) = backup::account_of(manifests, node) {
+        let checked = check_account(writer, manifests, &ObjectRef::Node(node.clone()), &account).await;
+        if let Some(fault) = checked.unwrap_or_else(|error| Some(error.to_string())) {
+            return Some(format!("its next pod cannot use {}: {fault}", account.field()));
         }
     }
     for secret in snapshot.plan.desired.secrets.get(node)? {
@@ -163,6 +223,9 @@ fn label_fault(
     let missing = format!("Secret {name} is not in this namespace");
     match (labels, secret.label.and(secret.required_key)) {
         (Some(labels), _) => unlabelled(manifests, user, ("Secret", name.as_str()), secret.label?, labels),
+        (None, None) if *secret == backup::generated_key() => {
+            Some(format!("{missing} yet; see the Consortium's condition KeysBackedUp"))
+        }
         (None, None) => Some(missing),
         (None, Some(key)) => Some(format!(
             "{missing}; make it, with the key {key} and the label {}={}",
@@ -178,7 +241,15 @@ fn label_value(user: &ObjectRef) -> String {
     format!("{}.{}", user.kind().to_ascii_lowercase(), user.name())
 }
 
-/// Explains how to label an existing object for the Node or Bridge `user`, or returns `None` if it has the label.
+/// Returns the manifest that the label `needed` must name, so that `user` may use an object.
+fn labelled_for(manifests: &NamespaceManifests, user: &ObjectRef, needed: SecretLabel) -> ObjectRef {
+    match backup::declared(manifests) {
+        Some((name, _)) if needed == SecretLabel::Consortium => ObjectRef::Consortium(name.clone()),
+        _ => user.clone(),
+    }
+}
+
+/// Explains how to label an existing object so that `user` may use it, or returns `None` if it has the label.
 fn unlabelled(
     manifests: &NamespaceManifests,
     user: &ObjectRef,
@@ -186,6 +257,7 @@ fn unlabelled(
     needed: SecretLabel,
     labels: &BTreeMap<String, String>,
 ) -> Option<String> {
+    let user = &labelled_for(manifests, user, needed);
     let node = match (needed, user) {
         (SecretLabel::UserOrAgency, ObjectRef::Node(node)) => manifests.nodes.get(node),
         _ => None,
@@ -249,6 +321,41 @@ mod tests {
     }
 
     #[test]
+    fn node_cannot_keep_what_it_inherited_for_a_target_of_its_own() {
+        let mut fixture = Fixture::four_agencies();
+        let target = json!({"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"});
+        let shared = json!({"target": target, "recipients": ["age1a"], "serviceAccountName": "cloud"});
+        fixture.manifests.consortiums.get_mut("trade").unwrap().spec.backup = from_value(shared).unwrap();
+        fixture.converge();
+        let set = fixture.child(ChildKind::StatefulSet, "node-0").body;
+        let name = node("node-0");
+        let user = ObjectRef::Node(name.clone());
+        let labels = BTreeMap::from([(label::SECRET_OF.to_owned(), "consortium.trade".to_owned())]);
+        // For each Secret and the account: whether it counts as checked already, and whether it passes the check.
+        let granted = |manifests: &NamespaceManifests| {
+            let mut granted = vec![];
+            for secret in backup::node_secrets(manifests, &name, true) {
+                granted.push(is_given(&set, &secret));
+                granted.push(label_fault(manifests, &user, &secret, Some(&labels)).is_none());
+            }
+            let account = backup::account_of(manifests, &name).unwrap();
+            granted.push(runs_as(&set, &account));
+            granted.push(account_fault(manifests, &user, &account, Some(&labels)).is_none());
+            granted
+        };
+        assert_eq!(granted(&fixture.manifests), [true; 6]);
+        let checked = unmounted(&NamespaceObjects::new(), &fixture.manifests);
+        assert!(checked.iter().any(|(user, _)| user.kind() == "Consortium"));
+        assert!(checked.iter().all(|(_, secret)| secret.name == "s3"));
+
+        let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
+        let own = json!({"target": target, "encryptionKeySecretName": backup::generated_key().name});
+        spec.backup = from_value(own).unwrap();
+        spec.service_account_name = Some("cloud".to_owned());
+        assert_eq!(granted(&fixture.manifests), [false; 6]);
+    }
+
+    #[test]
     fn bridge_gets_no_secret_of_a_node_with_its_name() {
         let manifests = Fixture::four_agencies().manifests;
         let user = ObjectRef::Bridge(BridgeName::new("node-0").unwrap());
@@ -280,7 +387,11 @@ mod tests {
             ),
         ] {
             let labels: Option<BTreeMap<String, String>> = from_value(labels).unwrap();
-            let fault = account_fault(&manifests, &node("node-0"), "cloud", labels.as_ref());
+            let account = GivenAccount {
+                name: "cloud".to_owned(),
+                label: SecretLabel::UserOrAgency,
+            };
+            let fault = account_fault(&manifests, &ObjectRef::Node(node("node-0")), &account, labels.as_ref());
             assert_eq!(fault.is_none(), is_usable, "{labels:?}: {fault:?}");
         }
     }

@@ -11,11 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{Egress, EgressRule, StorageEngine};
 use althing_operator::name::Namespace;
-use althing_types::backup::endpoint_port;
+use althing_types::backup::{BackupConfig, endpoint_port};
 use k8s_openapi::api::networking::v1::{IPBlock, NetworkPolicyEgressRule, NetworkPolicyPeer, NetworkPolicyPort};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
+use super::context::LoweringContext;
 use super::network::{matching, named};
 use super::node::NodeContext;
 use super::pod::port;
@@ -23,12 +24,20 @@ use crate::names::label;
 
 /// The ports on which pods may reach DNS servers at any address. OpenShift's servers listen on 5353.
 const DNS_PORTS: [i32; 2] = [53, 5353];
+/// The addresses and ports at which clouds give credentials to pods: the metadata server of all three, the one that GKE puts
+/// in its place, and the agent of EKS Pod Identity.
+const CREDENTIAL_SERVERS: [(&str, i32); 4] = [
+    ("169.254.169.254/32", 80),
+    ("169.254.169.252/32", 988),
+    ("169.254.170.23/32", 80),
+    ("fd00:ec2::23/128", 80),
+];
 const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
 const VAULT_PORT: u16 = 8200;
 
-/// Returns the ports that a node connects to outside its namespace: those of its external database, its S3 backup
-/// target, Vault and its external peers.
+/// Returns the ports that a node connects to outside its namespace: those of its external database,
+/// Vault and its external peers.
 pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     let lowering = node.lowering;
     let name = &node.process.node;
@@ -51,35 +60,66 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
         // The spec of a node that is migrating out of its database no longer names the database's engine.
         Some(_) => &[POSTGRESQL_PORT, MONGODB_PORT],
     };
-    let backups = node.spec.backup.as_ref().filter(|it| it.target.starts_with("s3://"));
-    let backups = backups.map(|it| endpoint_port(it.endpoint.as_deref().unwrap_or_default()));
     // Only the Secret says whether the key is in Vault.
     let vault = node.spec.encryption.as_ref().map(|_| VAULT_PORT);
-    peers.chain(store.iter().copied()).chain(backups).chain(vault).collect()
+    peers.chain(store.iter().copied()).chain(vault).collect()
 }
 
-/// Returns the namespace of a node's S3 server, if the host of its endpoint has the form of a Service's name.
-pub(super) fn backup_namespace(node: &NodeContext<'_>) -> Option<Namespace> {
-    let endpoint = node.spec.backup.as_ref()?.endpoint.as_ref()?.to_ascii_lowercase();
+/// Builds the egress rules for a pod that connects to `ports` outside its namespace, and to the target of `backup`.
+pub(super) fn with_backup(
+    lowering: &LoweringContext<'_>,
+    egress: Option<&Egress>,
+    mut ports: BTreeSet<u16>,
+    backup: Option<&BackupConfig>,
+) -> Vec<NetworkPolicyEgressRule> {
+    let mut namespaces = BTreeSet::new();
+    for url in backup.map(backup_servers).unwrap_or_default() {
+        ports.insert(endpoint_port(url));
+        namespaces.extend(service_namespace(lowering, url));
+    }
+    let mut all = rules(egress, &ports, namespaces);
+    let asks_platform =
+        backup.is_some_and(|it| it.workload_identity && it.role_arn.is_empty() && it.client_id.is_empty());
+    if egress.is_some() && asks_platform {
+        all.extend(CREDENTIAL_SERVERS.map(|(address, port)| rule(vec![network(address)], vec![tcp(port)])));
+    }
+    all
+}
+
+/// Returns the URLs of the servers that a pod connects to for its backups. An empty one stands for a public service of the
+/// provider: its storage, or the service that exchanges tokens.
+fn backup_servers(backup: &BackupConfig) -> Vec<&str> {
+    if !backup.proxy.is_empty() {
+        vec![backup.proxy.as_str()]
+    } else if backup.workload_identity {
+        vec![backup.endpoint.as_str(), backup.sts_endpoint.as_str()]
+    } else {
+        vec![backup.endpoint.as_str()]
+    }
+}
+
+/// Returns the namespace of a server, if the host of its URL has the form of a Service's name.
+fn service_namespace(lowering: &LoweringContext<'_>, url: &str) -> Option<Namespace> {
+    let endpoint = url.to_ascii_lowercase();
     let (_, authority) = endpoint.split_once("://")?;
     let host = authority.split([':', '/']).next()?.trim_end_matches('.');
     let mut labels = host.split('.');
     let service = labels.next().filter(|it| !it.starts_with('['))?;
     let namespace = match labels.next() {
         Some(name) => Namespace::new(name).ok()?,
-        None => node.lowering.manifests.namespace.clone(),
+        None => lowering.manifests.namespace.clone(),
     };
-    let names = node.lowering.settings.service_names(service, &namespace);
+    let names = lowering.settings.service_names(service, &namespace);
     names.iter().any(|name| name == host).then_some(namespace)
 }
 
-/// Builds the egress rules for a pod that connects to `ports` outside its namespace, and to a Service in
-/// `service_namespace`. If `egress` is `None`, all traffic is allowed. Within a rule, an empty list of destinations or
+/// Builds the egress rules for a pod that connects to `ports` outside its namespace, and to Services in
+/// `service_namespaces`. If `egress` is `None`, all traffic is allowed. Within a rule, an empty list of destinations or
 /// ports matches all.
 pub(super) fn rules(
     egress: Option<&Egress>,
     ports: &BTreeSet<u16>,
-    service_namespace: Option<Namespace>,
+    service_namespaces: impl IntoIterator<Item = Namespace>,
 ) -> Vec<NetworkPolicyEgressRule> {
     // Allow everything explicitly, for namespaces that deny egress by default.
     let Some(egress) = egress else {
@@ -102,7 +142,11 @@ pub(super) fn rules(
     };
     let mut on_every_port = vec![nodes];
     on_every_port.extend(["kube-dns", "coredns"].map(name_servers));
-    on_every_port.extend(service_namespace.map(|it| pods_in(named(vec![it.to_string()]))));
+    on_every_port.extend(
+        service_namespaces
+            .into_iter()
+            .map(|it| pods_in(named(vec![it.to_string()]))),
+    );
     let mut rules = vec![
         rule(vec![], dns.collect()),
         rule(on_every_port, vec![]),

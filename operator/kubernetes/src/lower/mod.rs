@@ -53,7 +53,7 @@ pub(crate) use budget::{closing_patch, is_open};
 pub use certificate::leaf;
 pub use context::LoweringContext;
 pub use facts::{LiveFacts, Volume};
-pub(crate) use given::is_given;
+pub(crate) use given::{is_given, token_projection};
 pub(crate) use group_service::{GROUP_NAMES_BYTES, group_names};
 pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, DATA_VOLUME, default_resources};

@@ -50,10 +50,11 @@ pub(super) fn policy(node: &NodeContext<'_>) -> Child {
                 from: Some(vec![clients(), operators(node.lowering.settings)]),
             },
         ]),
-        egress: Some(egress::rules(
+        egress: Some(egress::with_backup(
+            node.lowering,
             node.builder.template.egress.as_ref(),
-            &egress::ports_of(node),
-            egress::backup_namespace(node),
+            egress::ports_of(node),
+            node.backup().map(|access| access.config).as_ref(),
         )),
     };
     policy.ingress.get_or_insert_default().extend(elsewhere);

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{DeletionPolicy, NodeSpec};
+use althing_operator::controller::backup;
 use althing_operator::name::NodeName;
-use althing_operator::plan::{DesiredStore, File, FileContent, Process};
+use althing_operator::plan::backup::BackupAccess;
+use althing_operator::plan::{DesiredStore, File, FileContent, GivenAccount, Process};
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -53,6 +55,16 @@ impl<'a> NodeContext<'a> {
             spec: &lowering.manifests.nodes.get(&process.node)?.spec,
             process,
         })
+    }
+
+    /// Returns how the node reaches its backup target, if it has one.
+    pub(super) fn backup(&self) -> Option<BackupAccess> {
+        backup::of_node(self.lowering.manifests, &self.process.node).ok()?
+    }
+
+    /// Returns the user's ServiceAccount that the node names or inherits, if any.
+    pub(super) fn account(&self) -> Option<GivenAccount> {
+        backup::account_of(self.lowering.manifests, &self.process.node)
     }
 
     pub(super) fn store(&self) -> Option<&'a DesiredStore> {

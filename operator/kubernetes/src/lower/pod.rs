@@ -58,7 +58,7 @@ pub const DATA_VOLUME: &str = "data";
 
 pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
     let template = &node.builder.template;
-    let account = node.spec.service_account_name.clone();
+    let account = node.account().map(|it| it.name);
     PodSpec {
         node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
         // The manifest's types have the same JSON form as Kubernetes' own, and only add size limits.
@@ -210,6 +210,8 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     {
         variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
     }
+    let declared = node.builder.template.env.iter();
+    variables.extend(declared.map(|(name, value)| variable(name, value.clone())));
     variables
 }
 
@@ -364,6 +366,7 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     let of_people = node.lowering.desired.secrets.get(name).into_iter().flatten();
     let sources = iter::once(public)
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
+        .chain(node.backup().as_ref().and_then(given::backup_token))
         .chain(of_people.map(given::projection))
         .collect();
     let empty_dir = store::disposable_disk(node.store(), node.disk_size());

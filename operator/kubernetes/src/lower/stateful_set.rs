@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_operator::plan::SecretLabel;
 use k8s_openapi::api::apps::v1::{StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
@@ -31,6 +32,9 @@ pub(super) fn stateful_set(node: &NodeContext<'_>) -> Child {
         annotation::PROCESS.to_owned(),
         PodProcess::of(node.process).to_annotation(),
     );
+    if node.account().is_some_and(|it| it.label == SecretLabel::Consortium) {
+        annotations.insert(annotation::INHERITED_ACCOUNT.to_owned(), "true".to_owned());
+    }
     if node.store().is_some() {
         let volumes = annotations.entry(super::store::SAFE_TO_EVICT.to_owned());
         volumes.or_insert_with(|| pod::DATA_VOLUME.to_owned());

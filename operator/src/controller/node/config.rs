@@ -1,22 +1,20 @@
 //! Converts a Node's spec into the node program's configuration types.
 //!
 //! Every field of the spec that ends up in `config.ini` is assigned here, except addresses and ports, which the edge
-//! chooses.
+//! chooses, and backups, which a Node can inherit.
 
 use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::{GroupSpec, LogLevel as SpecLogLevel, NodeBackup, NodeSpec, NodeStorage};
+use althing_crds::v1alpha1::{GroupSpec, LogLevel as SpecLogLevel, NodeSpec, NodeStorage};
 use althing_types::NodeId;
-use althing_types::backup::{BackupConfig, INTERVALS};
 use althing_types::config::{GroupConfig, LogLevel, NodeConfig, StorageEngine};
-use jiff::SignedDuration;
 
 use super::settings::node_config;
-use crate::controller::{Hold, Outcome, duration, group};
+use crate::controller::{Hold, Outcome, group};
 use crate::plan::{Endpoint, connection_folder};
 
-/// Returns the node's default configuration with the Node's spec applied. Addresses, ports and peers are filled in
-/// later.
+/// Returns the node's default configuration with the Node's spec applied. Addresses, ports, peers and backups are
+/// filled in later.
 pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
     let mut config = node_config(&spec.settings)?;
     config.encryption.enable = spec.encryption.is_some();
@@ -28,34 +26,6 @@ pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
         set(&mut config.log.level, log.level.map(log_level));
         set(&mut config.log.max_file_mb, log.max_file_size_mb);
     }
-    if let Some(backup) = &spec.backup {
-        config.backup = backup_config(backup)?;
-    }
-    Ok(config)
-}
-
-fn backup_config(backup: &NodeBackup) -> Outcome<BackupConfig> {
-    let seconds = |field, text: &Option<String>| {
-        let [from, to] = [INTERVALS.start(), INTERVALS.end()].map(|it| SignedDuration::from_secs(*it as i64));
-        let read = text.as_ref().map(|text| duration::parse(field, text, from, to));
-        read.transpose().map(|it| it.map(|it| it.as_secs()))
-    };
-    let mut config = BackupConfig {
-        target: backup.target.clone(),
-        ..BackupConfig::default()
-    };
-    set(&mut config.endpoint, backup.endpoint.clone());
-    set(&mut config.region, backup.region.clone());
-    set(
-        &mut config.interval_seconds,
-        seconds("spec.backup.every", &backup.every)?,
-    );
-    set(
-        &mut config.full_interval_seconds,
-        seconds("spec.backup.fullEvery", &backup.full_every)?,
-    );
-    set(&mut config.keep, backup.keep);
-    set(&mut config.restore_from, backup.restore_from.clone());
     Ok(config)
 }
 

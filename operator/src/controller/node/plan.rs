@@ -10,10 +10,10 @@ use super::{NodeForm, OwnNodeSpec, ValidatedNode, store};
 use crate::controller::agency::{AgencyFacts, Orders};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate, Issuer};
 use crate::controller::key::{self, KeyEvidence};
-use crate::controller::{Context, Hold, Outcome, edition, inherited};
+use crate::controller::{Context, Hold, Outcome, backup, edition, inherited};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
-use crate::plan::{Endpoint, GivenSecret, Identity};
+use crate::plan::{Endpoint, GivenSecret, Identity, SecretLabel};
 use crate::status::{ObjectRef, Reason};
 
 /// The result of planning a node: its nodeID and, for a local node, what is needed to run it.
@@ -183,10 +183,16 @@ pub fn plan(
     if let Some(image) = spec.container.image.as_ref().or(usual) {
         inherited::check_allowed(image, &endpoint.allowed_images)?;
     }
-    let backup = &spec.config.backup;
-    if backup.is_set() && backup.bucket().is_none() && endpoint.container.is_some() {
-        let found = format!("the folder {}, which no pod has", backup.target);
-        return Err(Hold::field("spec.backup.target", found, "s3://BUCKET/PREFIX"));
+    if let Some(object) = ctx
+        .manifests
+        .nodes
+        .get(&node.name)
+        .filter(|_| endpoint.container.is_some())
+    {
+        backup::check_in_pod(&object.spec)?;
+    }
+    if let Some(access) = backup::node_access(ctx.manifests, &node.name)? {
+        spec.config.backup = access.config;
     }
     let secrets = usable_secrets(ctx, &node.name, endpoint.container.is_some())?;
     account_hold(ctx, &node.name).map_or(Ok(()), Err)?;
@@ -204,22 +210,25 @@ pub fn plan(
     })))
 }
 
-/// Returns why a Node must wait, if it names a ServiceAccount that was observed to be unusable.
+/// Returns why a Node must wait, if it names or inherits a ServiceAccount that was observed to be unusable.
 fn account_hold(ctx: &Context<'_>, node: &NodeName) -> Option<Hold> {
-    let account = ctx.manifests.nodes.get(node)?.spec.service_account_name.clone()?;
+    let account = backup::account_of(ctx.manifests, node)?;
+    let field = account.field();
     let fault = ctx.observed.account_faults.get(&(node.clone(), account))?;
-    let text = format!("spec.serviceAccountName: {fault}");
+    let text = format!("{field}: {fault}");
     Some(Hold::pending(Reason::ReferenceMissing, text))
 }
 
-/// Returns the Secrets that a Node names. Fails if one of them was observed to be unusable.
+/// Returns the Secrets that a Node names or inherits. Fails if one of them was observed to be unusable.
 fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<GivenSecret>> {
-    let object = ctx.manifests.nodes.get(node);
-    let secrets = object.map_or_else(Vec::new, |it| GivenSecret::of_node(&it.spec, is_in_container));
+    let secrets = backup::node_secrets(ctx.manifests, node, is_in_container);
     for secret in &secrets {
         let key = (ObjectRef::Node(node.clone()), secret.clone());
         if let Some(fault) = ctx.observed.secret_faults.get(&key) {
-            let text = format!("{}: {fault}", secret.field);
+            let text = match secret.label {
+                Some(SecretLabel::Consortium) => format!("the Consortium's {}: {fault}", secret.field),
+                _ => format!("{}: {fault}", secret.field),
+            };
             // On a cluster, another controller may still create the Secret. On one machine, only the user can.
             return Err(if ctx.observed.queries_nodes {
                 Hold::pending(Reason::ReferenceMissing, text)

@@ -9,7 +9,7 @@ use althing_types::config::{NodeConfig, PeerAddress};
 
 use super::config::partial_config;
 use crate::controller::certificate::Certificate;
-use crate::controller::{Hold, Outcome, template};
+use crate::controller::{Hold, Outcome, backup, template};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
 use crate::plan::Container;
@@ -76,6 +76,7 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
                 ));
             }
             p2p.service.iter().try_for_each(check_service)?;
+            spec.backup.iter().try_for_each(backup::check_node)?;
             NodeForm::Own(Box::new(OwnNodeSpec {
                 advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
                 config: partial_config(spec)?,

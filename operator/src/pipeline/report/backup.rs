@@ -7,7 +7,7 @@ use althing_types::status::{GroupStatus, NodeStatus};
 use jiff::Timestamp;
 
 use super::StatusContext;
-use crate::controller::node::NodeForm;
+use crate::controller::backup;
 use crate::name::NodeName;
 use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Obstacle, Reason, StatusFacts};
 
@@ -36,13 +36,10 @@ impl StatusContext<'_> {
     ///
     /// The messages contain no age, because the status would then change with every reconciliation.
     pub(super) fn ledgers_backed_up(&self, node: &NodeName, facts: &StatusFacts) -> Option<ConditionUpdate> {
-        let NodeForm::Own(spec) = &self.outcomes.validated_nodes.get(node)?.form else {
-            return None;
-        };
-        let config = &spec.config.backup;
+        let config = backup::of_node(self.ctx.manifests, node).ok()??.config;
         let observed = self.ctx.observed;
         let is_observed = observed.queries_nodes || !observed.reports.is_empty();
-        if !is_observed || !config.is_set() || facts.groups.is_empty() || self.suspended.contains(node) {
+        if !is_observed || facts.groups.is_empty() || self.suspended.contains(node) {
             return None;
         }
         let kind = ConditionType::LedgersBackedUp;
@@ -75,7 +72,7 @@ impl StatusContext<'_> {
             None => previous(Reason::BackupOverdue).is_some(),
         };
         if is_overdue {
-            let text = "a ledger has had no good backup for more than twice spec.backup.every; check that the node runs all its groups and waits for no restart, and whether a full backup takes that long";
+            let text = "a ledger has had no good backup for more than twice spec.backup.schedule.every; check that the node runs all its groups and waits for no restart, and whether a full backup takes that long";
             update(ConditionStatus::False, Reason::BackupOverdue, text)
         } else if facts.last_backup_time.is_some() {
             update(

@@ -3,6 +3,7 @@
 mod agents;
 mod given;
 mod hostile;
+mod inherited_backups;
 mod issuers;
 mod platform;
 mod pods;

@@ -14,6 +14,11 @@ fn with_template(template: Value) -> Fixture {
     fixture
 }
 
+fn backup_at(endpoint: &str) -> Value {
+    let target = json!({"s3": {"bucket": "ledgers", "endpoint": endpoint}, "credentialsSecretName": "s3"});
+    json!({"target": target, "encryptionKeySecretName": "key"})
+}
+
 fn pod(fixture: &Fixture, name: &str) -> Value {
     fixture.child(ChildKind::StatefulSet, name).body["spec"]["template"].clone()
 }
@@ -74,7 +79,7 @@ fn sealers_are_required_to_stand_apart_only_on_demand() {
 #[test]
 fn narrowed_egress_lets_a_node_reach_its_backups() {
     let mut fixture = with_template(json!({"egress": {}}));
-    let backup = json!({"target": "s3://ledgers", "secretName": "backups", "endpoint": "https://s3:8333"});
+    let backup = backup_at("https://s3:8333");
     fixture.manifests.nodes.get_mut("node-0").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
     fixture.converge();
     let ports = |name| fixture.child(ChildKind::NetworkPolicy, name).body["spec"]["egress"][3]["ports"].clone();
@@ -138,7 +143,7 @@ fn narrowed_egress_reaches_the_pods_behind_the_service_of_its_backups() {
         ("http://192.0.2.7", vec![]),
         ("http://[2001:db8::7]:9000", vec![]),
     ] {
-        let backup = json!({"target": "s3://ledgers", "secretName": "backups", "endpoint": endpoint});
+        let backup = backup_at(endpoint);
         fixture.manifests.nodes.get_mut("node-0").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
         let reached = reached_on_every_port(&fixture);
         let whole = reached.iter().filter(|peer| peer["podSelector"].is_null());
@@ -161,9 +166,11 @@ fn narrowed_egress_lets_an_encrypted_node_reach_vault() {
 }
 
 #[test]
-fn pod_gets_its_account_by_a_restart_and_no_api_token() {
-    let mut fixture = with_template(json!({}));
+fn pod_gets_its_environment_and_account_by_a_restart_and_no_api_token() {
+    let mut fixture = with_template(json!({"env": {"RUST_BACKTRACE": "1"}}));
     let before = pod(&fixture, "node-0");
+    let variables = before["spec"]["containers"][0]["env"].as_array().unwrap();
+    assert!(variables.contains(&json!({"name": "RUST_BACKTRACE", "value": "1"})));
     let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
     spec.service_account_name = Some("cloud".to_owned());
     fixture.converge();
