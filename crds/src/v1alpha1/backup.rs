@@ -47,7 +47,7 @@ pub struct NodeBackup {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
     /// Where the backups are stored, instead of the Consortium's target. Several nodes may share a target. It gets none of
-    /// the Consortium's Secrets or identity, so on Kubernetes it needs `credentialsSecretName` or `spec.serviceAccountName`.
+    /// the Consortium's Secrets or identity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<BackupTarget>,
     /// The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups in `target`.

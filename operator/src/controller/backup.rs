@@ -4,7 +4,7 @@
 //! A node uses either the Consortium's target with all of the Consortium's Secrets, or its own target with none of them.
 //! The two are never mixed, so the author of a Node cannot send the Consortium's credentials to another server.
 
-use althing_crds::v1alpha1::{BackupSchedule, BackupTarget, ConsortiumBackup, ConsortiumSpec, NodeBackup, NodeSpec};
+use althing_crds::v1alpha1::{BackupSchedule, BackupTarget, ConsortiumBackup, ConsortiumSpec, NodeBackup};
 use althing_types::backup::{BackupConfig, CA_FILE, CREDENTIAL_FILES, INTERVALS, KEY_FILE, SECRET_FOLDER};
 use althing_types::key_backup::LEDGERS_FOLDER;
 use jiff::SignedDuration;
@@ -133,8 +133,19 @@ pub(super) fn check_node(backup: &NodeBackup) -> Outcome<()> {
     )
 }
 
-/// Fails if a node that runs in a pod must not use the target that its Node names.
-pub(super) fn check_in_pod(spec: &NodeSpec) -> Outcome<()> {
+/// Fails if a node that runs in a pod must not use its target, or the account that it inherits with that target.
+pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> Outcome<()> {
+    let Some(spec) = manifests.nodes.get(node).map(|it| &it.spec) else {
+        return Ok(());
+    };
+    // Vault knows the node by its account, so the node would not get its data key under the Consortium's.
+    let mut providers = spec.encryption.iter().flat_map(|it| it.providers());
+    let logs_in = providers.any(|it| it.vault.is_some_and(|vault| vault.auth.kubernetes.is_some()));
+    if logs_in && account_of(manifests, node).is_some_and(|it| it.label == SecretLabel::Consortium) {
+        let found = "nothing, so the node would log in to Vault with the account of the Consortium's spec.backup";
+        let accepted = "an account that may use both Vault and the backup target";
+        return Err(Hold::field("spec.serviceAccountName", found, accepted));
+    }
     let backup = spec.backup.as_ref().filter(|it| !it.disabled);
     let Some(target) = backup.and_then(|it| it.target.as_ref()) else {
         return Ok(());
@@ -143,8 +154,12 @@ pub(super) fn check_in_pod(spec: &NodeSpec) -> Outcome<()> {
         let found = format!("the folder {folder}, which no pod has");
         return Err(Hold::field("spec.backup.target", found, "s3, azure or gcs"));
     }
-    // The pod's default account, or its machine, may have an identity that is meant for the Consortium's target.
-    if target.credentials_secret_name.is_none() && spec.service_account_name.is_none() {
+    // Without a role, the pod could get its machine's identity. Its default account may be meant for the Consortium's target.
+    let has_role = token_audience(&target_config(target)?).is_some();
+    let is_shared = declared(manifests)
+        .is_some_and(|(_, it)| it.target.credentials_secret_name.is_none() && it.service_account_name.is_none());
+    let names_identity = target.credentials_secret_name.is_some() || spec.service_account_name.is_some();
+    if !names_identity && (!has_role || is_shared) {
         let accepted = "a Secret's name, unless spec.serviceAccountName names an account with a workload identity";
         return Err(Hold::field(
             "spec.backup.target.credentialsSecretName",
@@ -243,11 +258,7 @@ fn own_access(backup: &NodeBackup) -> Outcome<Option<BackupAccess>> {
 fn target_access(target: &BackupTarget, folder: &'static str, label: SecretLabel) -> Outcome<BackupAccess> {
     let mut config = target_config(target)?;
     folder.clone_into(&mut config.secret_folder);
-    let token_audience = if config.role_arn.is_empty() {
-        (!config.client_id.is_empty()).then_some(AZURE_AUDIENCE)
-    } else {
-        Some(AWS_AUDIENCE)
-    };
+    let token_audience = token_audience(&config);
     if token_audience.is_some() && !config.workload_identity {
         let found = "credentialsSecretName together with s3.roleArn or azure.clientId";
         return Err(Hold::field("spec.backup.target", found, "only one of them"));
@@ -276,6 +287,15 @@ fn target_access(target: &BackupTarget, folder: &'static str, label: SecretLabel
         service_account: None,
         token_audience,
     })
+}
+
+/// Returns the audience of the ServiceAccount token that a target exchanges for credentials, if it names a role.
+fn token_audience(config: &BackupConfig) -> Option<&'static str> {
+    if config.role_arn.is_empty() {
+        (!config.client_id.is_empty()).then_some(AZURE_AUDIENCE)
+    } else {
+        Some(AWS_AUDIENCE)
+    }
 }
 
 /// Converts a target into the node's settings.

@@ -18,7 +18,7 @@ const NODE: &str = "node-3";
 
 fn backup(spec: &mut NodeSpec) -> &mut NodeBackup {
     let own = json!({"target": {"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"}, "encryptionKeySecretName": "key"});
-    spec.backup.get_or_insert(serde_json::from_value(own).unwrap())
+    spec.backup.get_or_insert_with(|| serde_json::from_value(own).unwrap())
 }
 
 fn with_backup(all: &Manifests, change: impl FnOnce(&mut NodeSpec)) -> Manifests {

@@ -167,3 +167,25 @@ fn authority_from_the_secret_of_the_credentials_restarts_the_nodes() {
             .is_some()
     );
 }
+
+#[test]
+fn identity_for_the_consortiums_target_is_used_for_no_other_server() {
+    let role = json!({"s3": {"bucket": "bank", "roleArn": "a"}});
+    let mut backup = shared();
+    backup.target = from_value(role.clone()).unwrap();
+    let all = declaring(&backup);
+    let (mut edge, _) = running(&all);
+    let own = with_node(
+        &all,
+        "node-0",
+        json!({"target": role, "encryptionKeySecretName": "key"}),
+    );
+    assert_refused(&edge.plan(&own, "trade", now()), "node-0", "spec.serviceAccountName");
+
+    backup.service_account_name = Some("cloud".to_owned());
+    let with_vault = changed(&declaring(&backup), "trade", |namespace| {
+        let vault = json!({"address": "https://vault", "key": "disk", "auth": {"kubernetes": {"role": "node"}}});
+        namespace.nodes.get_mut("node-0").unwrap().spec.encryption = from_value(json!({"vault": vault})).unwrap();
+    });
+    assert_refused(&edge.plan(&with_vault, "trade", now()), "node-0", "log in to Vault");
+}

@@ -183,13 +183,8 @@ pub fn plan(
     if let Some(image) = spec.container.image.as_ref().or(usual) {
         inherited::check_allowed(image, &endpoint.allowed_images)?;
     }
-    if let Some(object) = ctx
-        .manifests
-        .nodes
-        .get(&node.name)
-        .filter(|_| endpoint.container.is_some())
-    {
-        backup::check_in_pod(&object.spec)?;
+    if endpoint.container.is_some() {
+        backup::check_in_pod(ctx.manifests, &node.name)?;
     }
     if let Some(access) = backup::node_access(ctx.manifests, &node.name)? {
         spec.config.backup = access.config;
