@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_crds::v1alpha1::DeletionPolicy;
+use althing_crds::v1alpha1::{ConsortiumBackup, DeletionPolicy};
 use jiff::Timestamp;
 
 use crate::controller::agency::Orders;
@@ -126,6 +126,8 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
         .nodes
         .get(object.name())
         .is_some_and(|node| node.spec.allow_eviction);
+    let consortium = manifests.consortiums.get(object.name());
+    let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
     manifests
         .get_mut(object)?
         .restore_spec(observed.accepted.get(object)?)?;
@@ -136,6 +138,12 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     // A drain must not depend on the rest of the manifest either.
     if let ObjectRef::Node(name) = object {
         manifests.nodes.get_mut(name)?.spec.allow_eviction = allows_eviction;
+    }
+    // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
+    if let ObjectRef::Consortium(name) = object {
+        let backup = &mut manifests.consortiums.get_mut(name)?.spec.backup;
+        let stored = backup.take().zip(recipients);
+        *backup = stored.map(|(stored, recipients)| ConsortiumBackup { recipients, ..stored });
     }
     Some(())
 }
