@@ -123,6 +123,7 @@ impl Node {
         let backend = NodeRpc::new(NodeFacts {
             amop,
             disk_key,
+            metrics: metrics.clone(),
             bundles,
             groups: Arc::clone(&groups),
             default_group: config.rpc.default_group,

@@ -34,12 +34,14 @@
 //!   application.
 //! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `why`.
 //! - `quantity` compares Kubernetes resource quantities.
+//! - `disk` decides when a node's disk needs more space.
 //! - `edge` has the traits and the reconciliation round of a synchronous edge.
 
 pub mod accounts;
 pub mod bundle_gossip;
 pub mod clients;
 pub mod controller;
+pub mod disk;
 pub mod edge;
 pub mod genesis;
 pub mod governance;

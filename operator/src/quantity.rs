@@ -45,6 +45,11 @@ pub fn nanos(text: &str) -> Option<i128> {
     Some(if negative { -value } else { value })
 }
 
+/// Parses a Kubernetes quantity into whole bytes. Returns `None` if the text is malformed, negative or too large.
+pub fn bytes(text: &str) -> Option<u128> {
+    Some(u128::try_from(nanos(text)?).ok()? / 1_000_000_000)
+}
+
 fn decimal_exponent(suffix: &str) -> Option<i32> {
     if let Some((_, exponent)) = DECIMAL.iter().find(|(known, _)| *known == suffix) {
         return Some(*exponent);

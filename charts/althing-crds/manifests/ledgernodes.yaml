@@ -620,6 +620,16 @@ spec:
                     minimum: 16.0
                     nullable: true
                     type: integer
+                  maxSize:
+                    description: |-
+                      The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. By default
+                      the volume grows only with `size`, which this field does not limit. It has no effect with an external database
+                      or with `althing up`.
+                    maxLength: 32
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
+                    type: string
                   restored:
                     description: |-
                       The number of times that the external database was restored from a backup. Raise it by one before the node uses

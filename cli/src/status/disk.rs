@@ -1,13 +1,11 @@
 //! Estimates from a node's metrics when its disk will be full.
 
+use althing_operator::disk::DAYS_MIN;
 use serde::Serialize;
 
 use crate::metrics::{Sample, named};
 
 const DAY_SECONDS: f64 = 86_400.0;
-/// The number of remaining days below which a disk counts as running out of space. The alert `AlthingDiskRunsOut` uses
-/// the same threshold.
-const DAYS_MIN: u64 = 14;
 
 /// An estimate of how long a node's free disk space will last at the current rate of growth.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

@@ -22,6 +22,15 @@ pub struct NodeStorage {
         regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
     )]
     pub size: Option<String>,
+    /// The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. By default
+    /// the volume grows only with `size`, which this field does not limit. It has no effect with an external database
+    /// or with `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(
+        length(min = 1, max = 32),
+        regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
+    )]
+    pub max_size: Option<String>,
     /// The storage class of the volume. Defaults to the cluster's default class. An existing volume keeps its class.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]

@@ -68,7 +68,7 @@ unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
   Agency: [approval, image, suspend]
   Group: [local.acceptedPowers, local.pauseUntil, local.startAtBlock0]
-  Node: [deletionPolicy, p2p.listen, storage.engine, suspend]
+  Node: [deletionPolicy, p2p.listen, storage.engine, storage.maxSize, suspend]
 
 values:
   Bridge:
@@ -281,6 +281,7 @@ values:
     storage.archive: {usual: true}
     storage.indexAccounts: {usual: true}
     storage.localBlocks: {usual: 5000, small: 16, large: 1000000000}
+    storage.maxSize: {usual: 20Gi, small: "1", large: 999999Ti}
     storage.restored: {usual: 1, large: 1000000}
     storage.retention.blocks: {usual: 100000, small: 1000, large: 1000000000}
     storage.retention.copies: {usual: 1, small: 0, large: 256}

@@ -49,12 +49,6 @@ impl Sampler {
         if let Some(tls) = &self.channel_tls {
             self.metrics.certificate_end("channel", tls.not_after());
         }
-        // A missing data folder is already reported by the groups that it halted.
-        if let Ok(disk) = rustix::fs::statvfs(&self.data) {
-            self.metrics.data(
-                disk.f_bavail.saturating_mul(disk.f_frsize),
-                disk.f_blocks.saturating_mul(disk.f_frsize),
-            );
-        }
+        self.metrics.measure_disk(&self.data);
     }
 }

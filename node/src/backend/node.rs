@@ -15,6 +15,7 @@ use althing_types::{B256, GroupId, NodeId};
 use super::group::GroupRpc;
 use crate::VERSION;
 use crate::encryption::DiskKey;
+use crate::metrics::NodeMetrics;
 use crate::relay::bundles::Bundles;
 use crate::supervisor::groups::{Groups, describe_inactive};
 use crate::supervisor::lifecycle::{GroupLifecycles, RequestedState};
@@ -34,6 +35,7 @@ pub struct NodeFacts {
     pub amop: Arc<Amop>,
     pub bundles: Arc<Bundles>,
     pub disk_key: Arc<DiskKey>,
+    pub metrics: NodeMetrics,
     /// The time at which the node started, in seconds since 1970.
     pub started_at: u64,
     /// The handler for requests to create, start and stop groups, or `None` if they are disabled.
@@ -198,6 +200,7 @@ impl NodeBackend for NodeRpc {
             stores: self.facts.groups.stores.statuses(),
             backups,
             encryption: self.facts.disk_key.status(),
+            disk: self.facts.metrics.disk(),
         }
     }
 

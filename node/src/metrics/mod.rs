@@ -2,11 +2,12 @@
 
 pub(crate) mod store;
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use althing_consensus::{Evidence, Refusal};
-use althing_types::status::{GroupRole, GroupStatus};
+use althing_types::status::{DiskStatus, GroupRole, GroupStatus};
 use althing_types::{FaultModel, GroupId, NodeId};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
@@ -14,6 +15,10 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
+
+use crate::os::disk::file_system_of;
+
+const DAY_SECONDS: f64 = 86_400.0;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct GroupLabel {
@@ -112,10 +117,24 @@ impl NodeMetrics {
         end.set(signed(unix_seconds));
     }
 
-    /// Sets the gauges for the free and total bytes of the data folder's file system.
-    pub fn data(&self, free: u64, size: u64) {
-        self.0.data_free.set(signed(free));
-        self.0.data_size.set(signed(size));
+    /// Measures the file system of the data folder, and sets the gauges for its free and total bytes.
+    pub fn measure_disk(&self, folder: &Path) {
+        if let Some(disk) = file_system_of(folder) {
+            let bytes = |blocks: u64| signed(blocks.saturating_mul(disk.f_frsize));
+            self.0.data_free.set(bytes(disk.f_bavail));
+            self.0.data_size.set(bytes(disk.f_blocks));
+        }
+    }
+
+    /// Returns the last measurements of the disk, or `None` before the first. It does not access the disk, which may
+    /// hang.
+    pub fn disk(&self) -> Option<DiskStatus> {
+        let disk = DiskStatus {
+            size_bytes: self.0.data_size.get().unsigned_abs(),
+            free_bytes: self.0.data_free.get().unsigned_abs(),
+            growth_bytes_per_day: (self.0.data_growth.get() * DAY_SECONDS) as u64,
+        };
+        (disk.size_bytes > 0).then_some(disk)
     }
 
     /// Sets the gauge for the growth rate of the data folder.

@@ -10,6 +10,13 @@ pub(crate) struct Quota {
     pub(crate) bytes: u64,
 }
 
+/// Measures the file system that has `folder`, or will have it. A node's data folder does not exist until the node has
+/// a group, or if there was no space for it.
+pub(crate) fn file_system_of(folder: &Path) -> Option<rustix::fs::StatVfs> {
+    let mut folders = folder.ancestors();
+    folders.find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok())
+}
+
 /// Returns how many more bytes can be written in `folder`. The quota counts only if `folder` is inside the quota's folder.
 pub(crate) fn free_bytes(folder: &Path, quota: Option<&Quota>) -> std::io::Result<u64> {
     let disk = rustix::fs::statvfs(folder)?;

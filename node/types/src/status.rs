@@ -41,6 +41,22 @@ pub struct NodeStatus {
     /// The state of disk encryption, or `None` if the node does not encrypt its disk.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub encryption: Option<EncryptionStatus>,
+    /// The space for the node's data, or `None` until the node has measured it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk: Option<DiskStatus>,
+}
+
+/// The space in the file system of a node's data folder.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct DiskStatus {
+    /// The size of the file system.
+    pub size_bytes: u64,
+    /// The space that the node can still use.
+    pub free_bytes: u64,
+    /// The growth of the data folder, averaged over up to a day. It is 0 in the node's first ten minutes, and if the
+    /// folder shrinks.
+    pub growth_bytes_per_day: u64,
 }
 
 /// The certificates of a node and of its peers. They show how far a rollover of the consortium's root certificate has

@@ -86,6 +86,10 @@ pub mod annotation {
     /// The annotation on a node's PersistentVolumeClaim that records the requested storage class. The claim's spec does
     /// not show that, because the API server fills in a default.
     pub const STORAGE_CLASS: &str = "althing.dev/storage-class";
+    /// The annotation on a node's PersistentVolumeClaim that records when the operator last enlarged it by itself.
+    pub const GROWN_AT: &str = "althing.dev/grown-at";
+    /// The annotation on a node's ConfigMap that records the size of a volume that may grow, for its replacement.
+    pub const VOLUME_SIZE: &str = "althing.dev/volume-size";
     /// The annotation that marks a node's PersistentVolumeClaim as out of date, because the node has moved its ledgers
     /// to an external database.
     pub const SUPERSEDED: &str = "althing.dev/superseded";

@@ -47,6 +47,7 @@ mod stores;
 mod tenants;
 mod turns;
 mod upgrades;
+mod volumes;
 mod votes;
 mod waiting;
 mod web;
@@ -148,6 +149,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(turns::pod_stays_when_a_write_for_its_restart_is_refused),
         case!(turns::a_stopped_group_goes_on_when_the_old_volume_is_bound_again),
         case!(turns::a_node_whose_claim_is_being_deleted_is_not_restarted),
+        case!(volumes::volume_that_is_a_folder_is_reported_as_unable_to_grow),
         case!(neighbours::restart_goes_on_when_an_evict_annotation_is_forgotten),
         case!(neighbours::group_goes_on_when_an_allow_list_omits_a_sealer),
         case!(neighbours::node_is_repaired_when_a_new_group_names_a_missing_sealer),

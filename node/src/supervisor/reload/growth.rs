@@ -24,6 +24,8 @@ pub(super) struct GrowthWatcher {
 
 impl GrowthWatcher {
     pub(super) fn poll(&mut self, folder: &Path, metrics: &NodeMetrics) {
+        // The node's status needs the free space even if nobody requests the metrics.
+        metrics.measure_disk(folder);
         if self.samples.back().is_none_or(|(at, _)| at.elapsed() >= INTERVAL) {
             self.add(Instant::now(), bytes_in(folder));
             metrics.data_growth(self.rate());

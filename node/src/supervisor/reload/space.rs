@@ -6,6 +6,7 @@ use std::sync::Arc;
 use althing_types::HaltCause;
 use tracing::info;
 
+use crate::os::disk::file_system_of;
 use crate::supervisor::Supervisor;
 
 /// The free disk space required before a halted group is reopened. A halted group still serves reads, which a failed
@@ -39,10 +40,7 @@ impl SpaceWatcher {
     }
 }
 
-/// Returns whether the file system of `folder` has at least `FREE_BYTES_MIN` free. It falls back to a parent, because
-/// the folder itself may not have been created for lack of space.
+/// Returns whether the file system of `folder` has at least `FREE_BYTES_MIN` free.
 fn has_free_space(folder: &Path) -> bool {
-    let mut folders = folder.ancestors();
-    let disk = folders.find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok());
-    disk.is_some_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= FREE_BYTES_MIN)
+    file_system_of(folder).is_some_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= FREE_BYTES_MIN)
 }

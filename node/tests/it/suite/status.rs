@@ -69,6 +69,18 @@ fn node_says_that_it_is_joining_then_a_member_then_removed() {
 }
 
 #[test]
+fn status_reports_the_disk_without_a_request_for_metrics() {
+    let folder = Folder::new();
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    running.until("ready", |running| running.page("/readyz") == "ready\n");
+    running.until("the disk is measured", |running| {
+        let disk = running.ask("althing_status", json!([]))["result"]["disk"].take();
+        let bytes = |field: &str| disk[field].as_u64().unwrap_or(0);
+        (1..=bytes("sizeBytes")).contains(&bytes("freeBytes")) && disk["growthBytesPerDay"] == 0
+    });
+}
+
+#[test]
 fn loopback_status_reports_groups_and_live_members() {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);

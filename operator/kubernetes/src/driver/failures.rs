@@ -48,10 +48,10 @@ impl Failures {
         }
     }
 
-    /// Sets the notes that are appended to the message of a manifest's `Ready` condition.
+    /// Adds notes that are appended to the message of a manifest's `Ready` condition.
     pub(super) fn note(&mut self, object: ObjectRef, notes: Vec<String>) {
         if !notes.is_empty() {
-            self.notes.insert(object, notes);
+            self.notes.entry(object).or_default().extend(notes);
         }
     }
 

@@ -3,7 +3,7 @@
 //! A reconciliation (`reconcile`) runs in *rounds*. Each round takes a snapshot of the namespace and plans (`state`),
 //! tests replacement pods (`admission`), and writes what differs (`writes`). After a round that writes nothing, it
 //! deletes outdated pods (`pods`), labels pods for the Services of groups (`endpoints`), submits governance
-//! transactions (`votes`) and writes the statuses (`statuses`).
+//! transactions (`votes`), enlarges volumes (`growth`) and writes the statuses (`statuses`).
 //!
 //! `round` and `replacement` decide, without I/O, what to write and which pods to delete. `backoff` delays retries.
 //! `polling` queries the nodes in the background. `history` notices a copied namespace, and records first blocks.
@@ -18,6 +18,7 @@ mod context;
 mod endpoints;
 mod failures;
 mod given;
+mod growth;
 mod history;
 mod keys;
 mod pods;

@@ -15,7 +15,7 @@ use super::polling::poll_rate;
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
 use super::written::WrittenChildren;
-use super::{endpoints, history, pods, statuses, stores, votes};
+use super::{endpoints, growth, history, pods, statuses, stores, votes};
 use crate::apply::WriteError;
 use crate::diff::IncompleteNode;
 use crate::metrics::Failure;
@@ -153,6 +153,7 @@ impl Reconciliation<'_> {
             endpoints::report_excess(self, &snapshot);
             endpoints::label(self, &snapshot).await;
             votes::cast(self, &snapshot).await;
+            growth::enlarge(self, &snapshot).await;
             history::annotate(self.context, self.namespace.as_str(), &snapshot).await;
             return Ok(Some(self.report(&snapshot).await));
         }

@@ -168,7 +168,9 @@ impl Item {
         if self.is_node_config() {
             self.data
                 .retain(|file, _| file.ends_with(".genesis") || is_checkpoint_record(file));
-            self.metadata.annotations.retain(|key, _| key == annotation::ACCEPTED);
+            self.metadata
+                .annotations
+                .retain(|key, _| key == annotation::ACCEPTED || key == annotation::VOLUME_SIZE);
         }
     }
 

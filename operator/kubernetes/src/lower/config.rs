@@ -22,11 +22,14 @@ pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     // is the only other record.
     let proven_image = node.lowering.live.images.get(&node.process.node);
     let proven_image = proven_image.map(|image| (annotation::IMAGE.to_owned(), image.clone()));
+    let size = node
+        .grown_size()
+        .map(|size| (annotation::VOLUME_SIZE.to_owned(), size.to_owned()));
     node.builder.annotated(
         ChildKind::ConfigMap,
         names::config(&node.process.node),
         Retention::Owned,
-        &accepted.into_iter().chain(proven_image).collect(),
+        &accepted.into_iter().chain(proven_image).chain(size).collect(),
         content,
     )
 }

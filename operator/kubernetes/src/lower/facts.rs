@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::Ports;
 use althing_operator::status::ObjectRef;
+use jiff::Timestamp;
 
 use super::pod::port;
 use crate::child::ChildKind;
@@ -25,6 +26,8 @@ pub struct LiveFacts {
     pub images: BTreeMap<NodeName, String>,
     /// The data volume of each node that already has one.
     pub volumes: BTreeMap<NodeName, Volume>,
+    /// The size of each node's volume as its ConfigMap records it. The record outlives the volume.
+    pub volume_sizes: BTreeMap<NodeName, String>,
     /// The nodes whose PersistentVolumeClaim is being deleted.
     pub leaving: BTreeSet<NodeName>,
     /// The nodes whose current pod mounts a persistent volume instead of an `emptyDir`.
@@ -50,6 +53,8 @@ pub struct Volume {
     pub request: String,
     /// The volume's actual size as a Kubernetes quantity, or `None` until its PersistentVolumeClaim is bound.
     pub capacity: Option<String>,
+    /// The time at which the operator last enlarged the volume by itself.
+    pub grown_at: Option<Timestamp>,
 }
 
 impl LiveFacts {
@@ -67,6 +72,8 @@ impl LiveFacts {
             };
             match child.kind {
                 ChildKind::ConfigMap if child.name == names::config(&node) => {
+                    let size = text(child, &["metadata", "annotations", annotation::VOLUME_SIZE]);
+                    facts.volume_sizes.extend(size.map(|size| (node.clone(), size)));
                     facts.images.extend(annotated_image(child).map(|image| (node, image)));
                 }
                 ChildKind::StatefulSet if child.name == names::node(&node) => {
@@ -128,6 +135,7 @@ fn volume(claim: &LiveChild) -> Option<Volume> {
         class: text(claim, &["spec", "storageClassName"]),
         request: text(claim, &["spec", "resources", "requests", "storage"]).unwrap_or_default(),
         capacity: text(claim, &["status", "capacity", "storage"]),
+        grown_at: text(claim, &["metadata", "annotations", annotation::GROWN_AT]).and_then(|at| at.parse().ok()),
     })
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{DeletionPolicy, NodeSpec};
 use althing_operator::name::NodeName;
 use althing_operator::plan::{DesiredStore, File, FileContent, Process};
+use althing_operator::quantity;
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -63,6 +64,20 @@ impl<'a> NodeContext<'a> {
     pub(super) fn disk_size(&self) -> &'a str {
         let storage = self.spec.storage.as_ref();
         storage.and_then(|storage| storage.size.as_deref()).unwrap_or("10Gi")
+    }
+
+    /// Returns the size that the node's present or last volume has reached, up to `spec.storage.maxSize`. Returns
+    /// `None` without that field.
+    pub(super) fn grown_size(&self) -> Option<&'a str> {
+        let limit = self.spec.storage.as_ref()?.max_size.as_deref()?;
+        let live = self.lowering.live;
+        let capacity = live.volumes.get(&self.process.node).and_then(|it| it.capacity.as_ref());
+        let size = capacity.or_else(|| live.volume_sizes.get(&self.process.node))?.as_str();
+        Some(if quantity::compare(size, limit)?.is_gt() {
+            limit
+        } else {
+            size
+        })
     }
 
     /// Returns the retention of the node's data volume, which follows `spec.deletionPolicy`.

@@ -47,7 +47,7 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
     let class = live.map_or(requested, |live| live.class.clone());
     // With an external database, the manifest's size applies to the `emptyDir`, so the old claim keeps its size.
     let kept = live.filter(|_| is_stored).map(|live| live.request.clone());
-    let size = kept.unwrap_or_else(|| size(node.disk_size(), live));
+    let size = kept.unwrap_or_else(|| size(node.disk_size(), node.grown_size(), live));
     let claim = PersistentVolumeClaimSpec {
         access_modes: Some(vec!["ReadWriteOncePod".to_owned()]),
         storage_class_name: class,
@@ -68,10 +68,12 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
 
 /// Returns the size that a node's PersistentVolumeClaim should request. This is the manifest's `requested` size if the
 /// volume is new or smaller than that, even if a larger expansion was requested earlier and never happened. Otherwise
-/// the current request is kept, because a volume cannot shrink.
-fn size(requested: &str, live: Option<&Volume>) -> String {
+/// the current request is kept, because a volume cannot shrink. A replacement is at least as large as its predecessor
+/// has `grown`, so that the ledgers fit.
+fn size(requested: &str, grown: Option<&str>, live: Option<&Volume>) -> String {
     let Some(live) = live else {
-        return requested.to_owned();
+        let larger = grown.filter(|grown| quantity::compare(grown, requested) == Some(Ordering::Greater));
+        return larger.unwrap_or(requested).to_owned();
     };
     // Only a bound claim can grow, and a restored one may be bound only when its pod is there.
     let Some(has) = &live.capacity else {
@@ -104,9 +106,10 @@ impl LoweringContext<'_> {
             ));
         }
         let size = storage.and_then(|storage| storage.size.as_deref());
+        let may_grow = storage.is_some_and(|storage| storage.max_size.is_some());
         if let (Some(size), Some(capacity)) = (size, &live.capacity) {
             match quantity::compare(size, capacity) {
-                Some(Ordering::Less) => found.push(format!(
+                Some(Ordering::Less) if !may_grow => found.push(format!(
                     "spec.storage.size is {size}, its volume has {capacity} and never shrinks"
                 )),
                 Some(Ordering::Greater) => found.push(format!(

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use althing_governance::logs::Removals;
+use althing_operator::disk::is_short;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_types::available_range::HistoryStatus;
@@ -156,6 +157,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         stores,
         backups,
         encryption,
+        disk,
     } = new;
     let stable = |group: &GroupStatus| GroupStatus {
         // Only the change from height 0 matters: the first block is recorded, so that the group never starts without
@@ -182,6 +184,8 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         && old.stores == *stores
         && old.backups == *backups
         && old.encryption == *encryption
+        // The free space changes with every write, and on some file systems so does the size.
+        && old.disk.map(is_short) == disk.map(is_short)
         && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
 }
 
@@ -191,6 +195,8 @@ fn is_equal_by<K: Eq, V>(old: &BTreeMap<K, V>, new: &BTreeMap<K, V>, is_same: im
 
 #[cfg(test)]
 mod tests {
+    use althing_types::status::DiskStatus;
+
     use super::*;
 
     #[test]
@@ -204,6 +210,22 @@ mod tests {
         assert!(reports.set("a", report(1)));
         assert!(!reports.set("a", report(2)));
         assert!(reports.set("a", PollResult::default()));
+    }
+
+    #[test]
+    fn disk_is_a_change_only_when_a_shortage_begins_or_ends() {
+        let report = |size_bytes, free_bytes| NodeStatus {
+            disk: Some(DiskStatus {
+                size_bytes,
+                free_bytes,
+                growth_bytes_per_day: 0,
+            }),
+            ..NodeStatus::default()
+        };
+        assert!(is_equivalent_report(&report(100, 90), &report(101, 30)));
+        assert!(!is_equivalent_report(&report(100, 30), &report(100, 19)));
+        assert!(is_equivalent_report(&report(100, 19), &report(100, 5)));
+        assert!(!is_equivalent_report(&report(100, 5), &report(150, 55)));
     }
 
     #[test]

@@ -106,6 +106,7 @@ impl NodeBackend for MemoryNode {
             stores: BTreeMap::new(),
             backups: BTreeMap::new(),
             encryption: None,
+            disk: None,
         }
     }
 

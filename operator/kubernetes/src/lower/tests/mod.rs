@@ -407,6 +407,7 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
             class: Some("standard".to_owned()),
             request: request.to_owned(),
             capacity: Some(capacity.to_owned()),
+            grown_at: None,
         };
         fixture.facts.volumes.insert(node("node-0"), volume);
     };
@@ -430,6 +431,39 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
 }
 
 #[test]
+fn grown_volume_keeps_its_size_and_passes_it_to_its_replacement() {
+    let mut fixture = Fixture::four_agencies();
+    let requested = |fixture: &mut Fixture, size: &str, limit: Option<&str>| {
+        fixture.manifests.nodes.get_mut("node-0").unwrap().spec.storage = Some(NodeStorage {
+            size: Some(size.to_owned()),
+            max_size: limit.map(str::to_owned),
+            ..NodeStorage::default()
+        });
+        let claim = fixture.child(ChildKind::PersistentVolumeClaim, "node-0-data");
+        claim.body["spec"]["resources"]["requests"]["storage"].clone()
+    };
+    let set = fixture.child(ChildKind::StatefulSet, "node-0").body;
+    let volume = Volume {
+        request: "35Gi".to_owned(),
+        capacity: Some("23Gi".to_owned()),
+        ..Volume::default()
+    };
+    fixture.facts.volumes.insert(node("node-0"), volume);
+    assert_eq!(requested(&mut fixture, "10Gi", Some("50Gi")), "35Gi");
+    assert!(fixture.lowering().volume_differences(&node("node-0")).is_empty());
+    assert_eq!(fixture.child(ChildKind::StatefulSet, "node-0").body, set);
+    // The record also survives a write while there is no volume.
+    for _ in 0..2 {
+        fixture.facts = LiveFacts::of(&applied(&fixture.children()));
+        fixture.facts.volumes.clear();
+        assert_eq!(requested(&mut fixture, "10Gi", Some("50Gi")), "23Gi");
+    }
+    assert_eq!(requested(&mut fixture, "60Gi", Some("50Gi")), "60Gi");
+    assert_eq!(requested(&mut fixture, "10Gi", Some("20Gi")), "20Gi");
+    assert_eq!(requested(&mut fixture, "10Gi", None), "10Gi");
+}
+
+#[test]
 fn a_volume_keeps_its_class_whatever_the_manifest_says_by_now() {
     let mut fixture = Fixture::four_agencies();
     let claim = |fixture: &Fixture| {
@@ -443,6 +477,7 @@ fn a_volume_keeps_its_class_whatever_the_manifest_says_by_now() {
         class: Some("standard".to_owned()),
         request: "10Gi".to_owned(),
         capacity: Some("10Gi".to_owned()),
+        grown_at: None,
     };
     fixture.facts.volumes.insert(node("node-0"), volume);
     assert_eq!(claim(&fixture), "standard");
