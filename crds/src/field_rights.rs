@@ -41,11 +41,16 @@ const GUARDS: [FieldGuard; 4] = [
         reason: GOVERNANCE_REASON,
     },
     // Groups name their members by Node, and clients trust a name in a certificate. A Service's annotations can claim
-    // a DNS name, or make an internal load balancer public.
+    // a DNS name, or make an internal load balancer public. A node sends its data key to the address of Vault.
     FieldGuard {
         name: "governed-ledgernodes",
         plurals: &["ledgernodes"],
-        fields: &["external", "rpc.dnsNames", "p2p.service.annotations"],
+        fields: &[
+            "external",
+            "rpc.dnsNames",
+            "p2p.service.annotations",
+            "encryption.vault.address",
+        ],
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },

@@ -128,6 +128,8 @@ pub struct Manifests {
     pub stores: BTreeMap<usize, StorePlan>,
     /// The entries of the Secret of each node that encrypts its disk, by the number of the node.
     pub encryption: BTreeMap<usize, serde_json::Value>,
+    /// The `spec.encryption` of those nodes that do not simply take the key from that Secret, `disk-N`.
+    pub key_providers: BTreeMap<usize, serde_json::Value>,
     /// By the number of the node.
     pub backups: BTreeMap<usize, BackupPlan>,
     /// `spec.recovery` of group 1.
@@ -151,6 +153,7 @@ impl Manifests {
             funded: None,
             stores: BTreeMap::new(),
             encryption: BTreeMap::new(),
+            key_providers: BTreeMap::new(),
             backups: BTreeMap::new(),
             recovery: None,
         }
@@ -176,6 +179,7 @@ impl Manifests {
             funded: None,
             stores: BTreeMap::new(),
             encryption: BTreeMap::new(),
+            key_providers: BTreeMap::new(),
             backups: BTreeMap::new(),
             recovery: None,
         }
@@ -191,7 +195,9 @@ impl Manifests {
                 secret += &document;
             }
             if let Some(entries) = self.encryption.get(&node) {
-                let _ = write!(storage, ", encryption: {{secretName: disk-{node}}}");
+                let usual = serde_json::json!({"secretName": format!("disk-{node}")});
+                let provider = self.key_providers.get(&node).unwrap_or(&usual);
+                let _ = write!(storage, ", encryption: {provider}");
                 let _ = write!(
                     secret,
                     "---\napiVersion: v1\nkind: Secret\nmetadata: {{name: disk-{node}}}\nstringData: {entries}\n"

@@ -17,7 +17,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
         // A server chooses parts of the message, which could contain terminal escape sequences.
         let why = printable(encryption.problem.as_ref()?);
         let location = Subject::node(&node.name);
-        let advice = format!("correct the Secret of spec.encryption, or Vault, as the message says; {arrives}");
+        let advice = format!("correct spec.encryption, its Secrets or Vault, as the message says; {arrives}");
         Some(if encryption.cipher.is_some() {
             Finding::warning(
                 location,
@@ -56,6 +56,7 @@ mod tests {
             report.encryption = Some(EncryptionStatus {
                 cipher: cipher.map(str::to_owned),
                 wrapped_by: None,
+                vault_key: None,
                 problem: problem.map(str::to_owned),
             });
             assert_eq!(

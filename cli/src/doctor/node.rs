@@ -227,7 +227,7 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             Some(HaltCause::Configuration) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
             Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/operations/checkpoints.md)"),
             Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound, leave them where they are"),
-            Some(HaltCause::KeyUnavailable) => format!("correct the Secret of spec.encryption and run {apply}, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are"),
+            Some(HaltCause::KeyUnavailable) => format!("correct spec.encryption or its Secrets and run {apply}, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are"),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
             Some(HaltCause::StoreRefused) => store::refused(evidence.status.platform),
             Some(HaltCause::Fenced) => store::fenced(evidence.status.platform, node, group),

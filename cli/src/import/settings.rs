@@ -42,7 +42,7 @@ pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfi
         ("certificate_blacklist" | "crl", _) => Some("nodes get new nodeIDs; list those in spec.p2p.deny"),
         ("certificate_whitelist" | "cal", _) => Some("nodes get new nodeIDs; list those in spec.p2p.allow"),
         ("storage_security" | "data_secure", _) => {
-            Some("name a Secret with a key, or with the address of Vault, in spec.encryption")
+            Some("name a Secret with a key, or a key in Vault, in spec.encryption")
         }
         ("network_security" | "secure", "crypto_provider") => {
             Some("keys are in files or Secrets, never in a hardware module")

@@ -12,6 +12,7 @@ mod backup;
 mod bridge;
 mod common;
 mod consortium;
+mod encryption;
 mod genesis_account;
 mod group;
 mod node;
@@ -37,6 +38,7 @@ pub use consortium::{
     Admission, CompletedRestore, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar,
     REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
+pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
 pub use genesis_account::GenesisAccount;
 pub use group::{
     AgencyRequests, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
@@ -48,9 +50,7 @@ pub use node::{
     ServiceType,
 };
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
-pub use storage::{
-    NodeEncryption, NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase,
-};
+pub use storage::{NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase};
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
 pub use tolerance::{AgencyPowers, AgencyTolerance, Power};

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::NodeBackup;
 use super::common::{Attestation, DeletionPolicy};
-use super::storage::{NodeEncryption, NodeStorage, NodeStoreStatus};
+use super::encryption::NodeEncryption;
+use super::storage::{NodeStorage, NodeStoreStatus};
 use super::template::Template;
 
 /// Expands to a CEL list of a node's four ports, with the Kubernetes default for each port that is not set.

@@ -1,4 +1,4 @@
-//! The storage settings of a Node: volume, external database, retention and encryption.
+//! The storage settings of a Node: volume, external database and retention.
 
 use kube_derive::KubeSchema;
 use schemars::JsonSchema;
@@ -114,18 +114,6 @@ pub struct StoreConnection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub ca_secret_name: Option<String>,
-}
-
-/// The key under which a node encrypts the ledgers and vote logs on its disk.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeEncryption {
-    /// The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
-    /// rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
-    /// Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
-    /// `althing up` reads it from the manifests.
-    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
-    pub secret_name: String,
 }
 
 /// The state of a node's migration to or from an external database. The last known state is kept while the node is

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use anyhow::Context;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -14,10 +15,12 @@ pub struct Vault {
     /// Before `folder`, so that it ends before its files go.
     process: Process,
     folder: TempDir,
+    host: String,
 }
 
 impl Vault {
-    pub fn start() -> anyhow::Result<Self> {
+    /// Starts a server that listens on the IP address `host`.
+    pub fn start(host: &str) -> anyhow::Result<Self> {
         let folder = tempfile::Builder::new().prefix("althing-vault-").tempdir()?;
         let port = free_port()?;
         let mut command = Command::new(program("vault", "vault")?);
@@ -27,10 +30,14 @@ impl Vault {
             "-dev-no-store-token".to_owned(),
             format!("-dev-tls-cert-dir={}", folder.path().display()),
             format!("-dev-root-token-id={ROOT_TOKEN}"),
-            format!("-dev-listen-address=127.0.0.1:{port}"),
+            format!("-dev-listen-address={host}:{port}"),
         ]);
         let process = Process::spawn(command, folder.path().join("log"), port, Signal::KILL)?;
-        let mut vault = Self { process, folder };
+        let mut vault = Self {
+            process,
+            folder,
+            host: host.to_owned(),
+        };
         until("Vault has its transit engine", || {
             vault.process.check()?;
             Ok(vault.run(&["secrets", "enable", "transit"]))
@@ -38,8 +45,9 @@ impl Vault {
         Ok(vault)
     }
 
-    fn address(&self) -> String {
-        format!("https://127.0.0.1:{}", self.process.port)
+    /// Returns the URL of the server.
+    pub fn address(&self) -> String {
+        format!("https://{}:{}", self.host, self.process.port)
     }
 
     /// Runs the program `vault` with the root token, and returns its output.
@@ -58,8 +66,8 @@ impl Vault {
         Ok(format!("{}/v1/transit/keys/{name}", self.address()))
     }
 
-    /// Makes a periodic token that may update these paths, such as `transit/encrypt/althing`.
-    pub fn token(&self, paths: &[&str]) -> anyhow::Result<String> {
+    /// Makes a policy that may update these paths, such as `transit/encrypt/althing`, and returns its name.
+    pub fn policy(&self, paths: &[&str]) -> anyhow::Result<String> {
         let name = format!("policy-{}", rand::random::<u32>());
         let file = self.folder.path().join("policy.hcl");
         let rules = paths
@@ -67,6 +75,12 @@ impl Vault {
             .map(|path| format!("path \"{path}\" {{ capabilities = [\"update\"] }}\n"));
         std::fs::write(&file, rules.collect::<Vec<_>>().concat())?;
         self.run(&["policy", "write", &name, &file.to_string_lossy()])?;
+        Ok(name)
+    }
+
+    /// Makes a periodic token that may update these paths.
+    pub fn token(&self, paths: &[&str]) -> anyhow::Result<String> {
+        let name = self.policy(paths)?;
         self.run(&[
             "token",
             "create",
@@ -81,6 +95,14 @@ impl Vault {
     /// The certificate (PEM) against which its own is verified.
     pub fn authority(&self) -> anyhow::Result<String> {
         Ok(std::fs::read_to_string(self.folder.path().join("vault-ca.pem"))?)
+    }
+
+    /// Reverts `vault operator seal`.
+    pub fn unseal(&self) -> anyhow::Result<()> {
+        let log = std::fs::read_to_string(self.folder.path().join("log"))?;
+        let key = log.lines().find_map(|line| line.strip_prefix("Unseal Key: "));
+        self.run(&["operator", "unseal", key.context("Vault's log has no unseal key")?])
+            .map(drop)
     }
 
     /// Its sockets stay open and silent until [`Vault::thaw`].

@@ -53,8 +53,9 @@ around:
     genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
     "local.acceptedPowers[]": {agency: agency-a, powers: [MakeBlocks]}
   Node:
+    encryption.vault: &vault {address: "https://nowhere.example", key: disk, caSecretName: nothing, auth: {kubernetes: {role: node}}}
+    encryption.previous.vault: *vault
     "resources.claims[]": {name: device}
-    encryption: {secretName: nothing}
     backup: {target: "s3://ledgers", secretName: nothing}
     storage.connection: {secretName: nothing}
 
@@ -266,6 +267,21 @@ values:
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
     serviceAccountName: {wrong: nothing, others: althing-operator}
     settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
+    encryption.previous.secretName: {wrong: nothing}
+    encryption.previous.vault.address: {wrong: "https://nowhere.example"}
+    encryption.previous.vault.auth.kubernetes.path: {wrong: nothing}
+    encryption.previous.vault.auth.kubernetes.role: {wrong: nothing}
+    encryption.previous.vault.auth.tokenSecretName: {wrong: nothing}
+    encryption.previous.vault.caSecretName: {wrong: nothing}
+    encryption.previous.vault.key: {wrong: nothing}
+    encryption.previous.vault.path: {wrong: nothing}
+    encryption.vault.address: {wrong: "https://nowhere.example"}
+    encryption.vault.auth.kubernetes.path: {wrong: nothing}
+    encryption.vault.auth.kubernetes.role: {wrong: nothing}
+    encryption.vault.auth.tokenSecretName: {wrong: nothing}
+    encryption.vault.caSecretName: {wrong: nothing}
+    encryption.vault.key: {wrong: nothing}
+    encryption.vault.path: {wrong: nothing}
     encryption.secretName: {wrong: nothing}
     backup.endpoint: {wrong: "https://nowhere.example"}
     backup.every: {wrong: often, small: 1s, large: 366d}

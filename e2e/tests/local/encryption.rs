@@ -35,13 +35,23 @@ async fn names(node: &Member, words: &str) -> EncryptionStatus {
 #[tokio::test]
 async fn vault_wraps_the_key_is_rotated_and_may_be_late() {
     let _room = room::enter().await;
-    let vault = Vault::start().unwrap();
+    let vault = Vault::start("127.0.0.1").unwrap();
     let mut manifests = Manifests::uniform(1, 1);
-    let own = vault.key("althing").unwrap();
+    vault.key("althing").unwrap();
     let other = vault.key("other").unwrap();
-    let secret = |key: &str, paths: &[&str]| json!({"vault": key, "token": vault.token(paths).unwrap(), "ca.crt": vault.authority().unwrap()});
+    let secret = |paths: &[&str]| {
+        json!({
+            "address": vault.address(), "token": vault.token(paths).unwrap(), "ca.crt": vault.authority().unwrap(),
+            "key": "a".repeat(64),
+        })
+    };
+    let in_vault = |key: &str| {
+        let auth = json!({"tokenSecretName": "disk-0"});
+        json!({"vault": {"address": vault.address(), "key": key, "caSecretName": "disk-0", "auth": auth}})
+    };
     let all = ["transit/encrypt/*", "transit/decrypt/*"];
-    manifests.encryption.insert(0, secret(&own, &all));
+    manifests.encryption.insert(0, secret(&all));
+    manifests.key_providers.insert(0, in_vault("althing"));
     let consortium = Consortium::start(&manifests).await.unwrap();
     let node = consortium.member(0).unwrap();
     let rpc = node.rpc(1).unwrap();
@@ -61,37 +71,49 @@ async fn vault_wraps_the_key_is_rotated_and_may_be_late() {
     };
 
     // A key that the node could not unwrap with is never used.
-    give(secret(&other, &["transit/encrypt/other"])).await;
-    let status = names(&node, "may update transit/decrypt/other").await;
+    give(secret(&["transit/encrypt/althing"])).await;
+    let status = names(&node, "may update transit/decrypt/althing").await;
     assert!(status.cipher.is_some() && doctor().await.contains("Do not restart"));
 
     // The new token spares the minute until the node looks by itself.
     vault.run(&["write", "-f", "transit/keys/althing/rotate"]).unwrap();
-    let last = secret(&own, &all);
+    let last = secret(&all);
     give(last.clone()).await;
     is_wrapped_by(&node, "vault:v2").await;
     vault
         .run(&["write", "transit/keys/althing/config", "min_decryption_version=2"])
         .unwrap();
 
+    // From Vault to a key, back to Vault, and to another transit key.
+    let in_secret = json!({"secretName": "disk-0"});
+    for (previous, mut next, wrapper) in [
+        (in_vault("althing"), in_secret.clone(), "secret:"),
+        (in_secret, in_vault("althing"), "vault:v2"),
+        (in_vault("althing"), in_vault("other"), "vault:v1"),
+    ] {
+        next["previous"] = previous;
+        manifests.key_providers.insert(0, next);
+        manifests.write(consortium.manifests()).unwrap();
+        consortium.up().await.unwrap();
+        is_wrapped_by(&consortium.member(0).unwrap(), wrapper).await;
+    }
+    manifests.key_providers.insert(0, in_vault("other"));
+    manifests.write(consortium.manifests()).unwrap();
+    consortium.up().await.unwrap();
+    let node = consortium.member(0).unwrap();
+    assert!(!node.folder.join("encryption/key").exists());
+
     node.kill().await.unwrap();
     vault.freeze().unwrap();
-    let entry = node.folder.join("encryption/vault");
-    std::fs::write(&entry, &other).unwrap();
     let mut process = node.start_as_it_is().unwrap();
     assert_eq!(names(&node, "cannot be reached").await.cipher, None);
     vault.thaw().unwrap();
-    names(&node, "name the key that wrapped the data key").await;
-    std::fs::write(&entry, &own).unwrap();
+    reports(&node, "the node has its key", |it| {
+        it.vault_key.as_ref() == Some(&other)
+    })
+    .await;
     consortium.ready(&node, BOUND).await.unwrap();
     rpc.mined(hash, BOUND).await.unwrap();
     assert!(!node.log().contains(last["token"].as_str().unwrap()));
-
-    // From Vault to a key, and back.
-    let key = node.folder.join("encryption/key");
-    std::fs::write(&key, "a".repeat(64)).unwrap();
-    is_wrapped_by(&node, "secret:").await;
-    std::fs::remove_file(key).unwrap();
-    is_wrapped_by(&node, "vault:v2").await;
     process.kill().await.unwrap();
 }

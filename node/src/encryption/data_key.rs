@@ -9,7 +9,8 @@ use althing_ledger::VoteLog;
 use althing_replica::folder::VOTES_FILE;
 use anyhow::{Context, bail, ensure};
 
-use super::provider::{Key, Provider, read_text, wrapper_of};
+use super::entries::read_text;
+use super::provider::{Key, Provider, wrapper_of};
 use crate::os::durable;
 
 /// The key that encrypts the node's data, and the file in which it is stored.
@@ -18,16 +19,24 @@ pub(super) struct DataKey {
     pub(super) key: Key,
     /// The data key in wrapped form, as it is stored in the file.
     wrapped: String,
+    /// The URL of the transit key that has last unwrapped `wrapped`, or `None` if a key from a file has.
+    pub(super) vault_key: Option<String>,
 }
 
 impl DataKey {
     /// Reads and unwraps the data key in `file`. If the file is missing, generates a new key, but fails if a group's
     /// data is already encrypted.
     pub(super) fn open(file: PathBuf, provider: &Provider) -> anyhow::Result<Self> {
+        let vault_key = provider.vault_key();
         if let Some(text) = read_text(&file)? {
             let key = provider.unwrapped(&text)?;
             let wrapped = text.as_str().to_owned();
-            return Ok(Self { file, key, wrapped });
+            return Ok(Self {
+                file,
+                key,
+                wrapped,
+                vault_key,
+            });
         }
         if let Some(group) = file.parent().and_then(encrypted_group) {
             bail!(
@@ -40,7 +49,12 @@ impl DataKey {
         getrandom::fill(key.as_mut_slice()).context("make a data key")?;
         let first = provider.wrap(&key)?;
         let wrapped = String::new();
-        let mut made = Self { file, key, wrapped };
+        let mut made = Self {
+            file,
+            key,
+            wrapped,
+            vault_key,
+        };
         made.write(first, provider)?;
         Ok(made)
     }
@@ -63,6 +77,7 @@ impl DataKey {
         // Different Vault keys can have the same label, such as `vault:v1`, so only unwrapping distinguishes them.
         let is_current = wrapper_of(&fresh) == Some(self.wrapped_by()) && provider.unwrapped(&self.wrapped).is_ok();
         if found.is_some() && is_current {
+            self.vault_key = provider.vault_key();
             return Ok(());
         }
         self.write(fresh, provider)
@@ -75,6 +90,7 @@ impl DataKey {
         // A write can fail after the file has its new text.
         if written.is_ok() || read_text(&self.file)?.is_some_and(|text| *text == wrapped) {
             self.wrapped = wrapped;
+            self.vault_key = provider.vault_key();
         }
         written.with_context(|| format!("write {}", self.file.display()))
     }
@@ -94,9 +110,10 @@ mod tests {
     use std::net::TcpListener;
 
     use althing_crypto::StandardSuite;
+    use althing_types::config::EncryptionConfig;
     use serde_json::{Value, json};
 
-    use super::super::provider::Entries;
+    use super::super::entries::Entries;
     use super::*;
 
     fn provider(entries: &[(&str, &str)]) -> anyhow::Result<Provider> {
@@ -104,7 +121,11 @@ mod tests {
         for (name, digit) in entries {
             fs::write(folder.path().join(name), digit.repeat(64) + "\n").unwrap();
         }
-        Provider::new(&Entries::read(folder.path())?, &StandardSuite)
+        Provider::new(
+            &EncryptionConfig::default().current,
+            &Entries::read(folder.path())?,
+            &StandardSuite,
+        )
     }
 
     fn refusal<T>(result: anyhow::Result<T>) -> String {
@@ -143,7 +164,7 @@ mod tests {
     /// The URL of a Vault that wraps nothing, and gives zeros for the key in this one of its four answers.
     fn vault_that_errs(wrong: usize) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}/v1/transit/keys/a", listener.local_addr().unwrap());
+        let url = format!("http://{}", listener.local_addr().unwrap());
         std::thread::spawn(move || {
             for (number, stream) in listener.incoming().take(4).enumerate() {
                 let mut stream = BufReader::new(stream.unwrap());
@@ -165,9 +186,12 @@ mod tests {
     #[test]
     fn a_wrong_answer_of_vault_is_not_taken_for_the_key() {
         let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("vault"), vault_that_errs(2)).unwrap();
+        let address = vault_that_errs(2);
+        let mut config = EncryptionConfig::default().current;
+        config.vault_key = Some(format!("{address}/v1/transit/keys/a"));
+        fs::write(folder.path().join("address"), address).unwrap();
         fs::write(folder.path().join("token"), "t").unwrap();
-        let provider = Provider::new(&Entries::read(folder.path()).unwrap(), &StandardSuite).unwrap();
+        let provider = Provider::new(&config, &Entries::read(folder.path()).unwrap(), &StandardSuite).unwrap();
         let open = || DataKey::open(folder.path().join("disk.key"), &provider);
         let made = open().unwrap();
         assert!(refusal(open()).contains("Vault answers with another key"));
@@ -176,7 +200,7 @@ mod tests {
 
     #[test]
     fn a_wrong_entry_is_named_without_its_text() {
-        assert!(refusal(provider(&[("previous", "a")])).contains("neither the entry key nor vault"));
+        assert!(refusal(provider(&[("previous", "a")])).contains("has no entry key"));
         let wrong = refusal(provider(&[("key", "z")]));
         assert!(
             wrong.contains("key is not 64 hex digits") && !wrong.contains("zz"),

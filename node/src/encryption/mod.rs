@@ -2,7 +2,7 @@
 //!
 //! The node encrypts its data with a random *data key*. That key is stored in `disk.key`, encrypted ("wrapped") by a
 //! *wrapping key* from a file or from Vault. This module unwraps the data key, and rewraps it when the wrapping key is
-//! rotated.
+//! rotated. After a change of provider, the previous provider unwraps the data key once, and the current one rewraps it.
 //!
 //! ```text
 //! key folder ─▶ provider (a key, or Vault) ◀─▶ disk.key ─▶ data key ─▶ Engines: ledgers, vote logs, saved pools
@@ -12,6 +12,7 @@
 //! written unencrypted.
 
 mod data_key;
+mod entries;
 mod provider;
 mod vault;
 
@@ -22,9 +23,9 @@ use std::time::{Duration, Instant};
 use althing_crypto::Suite;
 use althing_ledger::{Cipher, Engines};
 use althing_replica::OpenGroupError;
-use althing_types::config::NodeConfig;
-use althing_types::encryption::{DATA_KEY_FILE, EncryptionStatus};
-use anyhow::Context;
+use althing_types::config::{EncryptionConfig, NodeConfig};
+use althing_types::encryption::{DATA_KEY_FILE, EncryptionStatus, KEY_FILE};
+use anyhow::{Context, anyhow};
 use parking_lot::Mutex;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -33,7 +34,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
 use self::data_key::DataKey;
-use self::provider::{Entries, Provider};
+use self::entries::Entries;
+use self::provider::Provider;
 use crate::files::NodeFiles;
 use crate::os::one_line::one_line;
 
@@ -54,8 +56,7 @@ pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -
         return Ok(Engines::default());
     }
     let manager = KeyManager::new(files, config, suite);
-    let provider = Provider::new(&Entries::read(&manager.folder)?, &*manager.suite)?;
-    let data_key = DataKey::open(manager.file, &provider)?;
+    let data_key = manager.open(&Entries::read(&manager.folder)?)?;
     Ok(Engines::encrypted(Cipher::new(&*manager.suite, &data_key.key)?))
 }
 
@@ -135,7 +136,9 @@ impl DiskKey {
 
 /// The state of the thread that obtains the data key and keeps it wrapped with the current wrapping key.
 struct KeyManager {
+    config: EncryptionConfig,
     folder: PathBuf,
+    previous_folder: PathBuf,
     file: PathBuf,
     suite: Arc<dyn Suite>,
     data_key: Option<DataKey>,
@@ -147,7 +150,9 @@ struct KeyManager {
 impl KeyManager {
     fn new(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -> Self {
         Self {
-            folder: files.base().join(&config.encryption.key_folder),
+            config: config.encryption.clone(),
+            folder: files.base().join(&config.encryption.current.key_folder),
+            previous_folder: files.base().join(&config.encryption.previous.key_folder),
             file: files.data_folder(config).join(DATA_KEY_FILE),
             suite: Arc::clone(suite),
             data_key: None,
@@ -173,17 +178,33 @@ impl KeyManager {
         self.report(outcome.err().map(|error| one_line(&error)));
     }
 
+    /// Obtains the data key from the current provider, whose files are `entries`, or else from the previous one.
+    fn open(&self, entries: &Entries) -> anyhow::Result<DataKey> {
+        let current = Provider::new(&self.config.current, entries, &*self.suite);
+        let opened = current.and_then(|it| DataKey::open(self.file.clone(), &it));
+        let has_previous = self.config.previous.vault_key.is_some() || self.previous_folder.join(KEY_FILE).exists();
+        match opened {
+            // The previous provider must not wrap a new data key.
+            Err(error) if has_previous && self.file.exists() => Entries::read(&self.previous_folder)
+                .and_then(|entries| Provider::new(&self.config.previous, &entries, &*self.suite))
+                .and_then(|it| DataKey::open(self.file.clone(), &it))
+                .map_err(|second| anyhow!("{error:#}. The previous provider fails too: {second:#}")),
+            other => other,
+        }
+    }
+
     fn check(&mut self, entries: &Entries) -> anyhow::Result<()> {
-        let provider = Provider::new(entries, &*self.suite)?;
-        let data_key = match &mut self.data_key {
+        let data_key = match self.data_key.take() {
             Some(data_key) => data_key,
-            none => {
-                let data_key = DataKey::open(self.file.clone(), &provider)?;
+            None => {
+                let data_key = self.open(entries)?;
                 let cipher = Cipher::new(&*self.suite, &data_key.key)?;
                 self.shared.cipher.get_or_init(|| cipher);
-                none.insert(data_key)
+                data_key
             }
         };
+        let data_key = self.data_key.insert(data_key);
+        let provider = Provider::new(&self.config.current, entries, &*self.suite)?;
         data_key.follow(&provider)?;
         provider.renew_token();
         Ok(())
@@ -193,6 +214,7 @@ impl KeyManager {
         let now = EncryptionStatus {
             cipher: self.shared.cipher.get().map(|it| it.name().to_owned()),
             wrapped_by: self.data_key.as_ref().map(|it| it.wrapped_by().to_owned()),
+            vault_key: self.data_key.as_ref().and_then(|it| it.vault_key.clone()),
             problem,
         };
         let mut status = self.shared.status.lock();

@@ -1,65 +1,27 @@
-//! Wraps (encrypts) and unwraps the data key, using the key file or the Vault server that the key folder provides.
+//! Wraps (encrypts) and unwraps the data key, using a key file or a Vault server.
 //!
 //! ```text
 //! wrapped: vault:v<version>:<base64> <fingerprint of the data key>  or  secret:<fingerprint of the wrapping key>:<hex>
 //! ```
 
-use std::collections::BTreeMap;
-use std::io::{ErrorKind, Read};
-use std::path::Path;
-
 use alloy_primitives::hex;
 use althing_crypto::Suite;
 use althing_ledger::Cipher;
 use althing_types::HashFn;
-use althing_types::encryption::{CA_FILE, DATA_KEY_FILE, FILES, KEY_FILE, PREVIOUS_FILE, TOKEN_FILE, VAULT_FILE};
-use anyhow::{Context, anyhow, bail, ensure};
+use althing_types::config::KeyProviderConfig;
+use althing_types::encryption::{DATA_KEY_FILE, KEY_FILE, PREVIOUS_FILE};
+use anyhow::{Context, anyhow, bail};
 use zeroize::Zeroizing;
 
+use super::entries::Entries;
 use super::vault::Vault;
 
 pub(super) type Key = Zeroizing<[u8; 32]>;
 
-/// The maximum number of bytes read from a key file, equal to the size limit of a Kubernetes Secret.
-const FILE_BYTES_MAX: u64 = 1 << 20;
 const CONTEXT: &[u8] = b"althing/data-key/v1";
 /// The length of the fingerprint that verifies the data key returned by Vault. Without it, a wrong key could be
 /// rewrapped and overwrite the only copy of the right one.
 const CHECK_BYTES: usize = 16;
-
-/// Reads a file of secret text and trims white space. Returns `None` if the file does not exist.
-pub(super) fn read_text(file: &Path) -> anyhow::Result<Option<Zeroizing<String>>> {
-    let mut bytes = Zeroizing::new(Vec::new());
-    match std::fs::File::open(file).and_then(|it| it.take(FILE_BYTES_MAX).read_to_end(&mut bytes)) {
-        Ok(_) => Ok(Some(String::from_utf8_lossy(&bytes).trim().to_owned().into())),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => bail!("read {}: {error}", file.display()),
-    }
-}
-
-/// The contents of the non-empty files in the key folder, by file name.
-#[derive(PartialEq, Eq)]
-pub(super) struct Entries(BTreeMap<&'static str, Zeroizing<String>>);
-
-impl Entries {
-    pub(super) fn read(folder: &Path) -> anyhow::Result<Self> {
-        let mut entries = BTreeMap::new();
-        for name in FILES {
-            let text = read_text(&folder.join(name))?.filter(|text| !text.is_empty());
-            entries.extend(text.map(|text| (*name, text)));
-        }
-        ensure!(
-            entries.contains_key(KEY_FILE) || entries.contains_key(VAULT_FILE),
-            "{} has neither the entry {KEY_FILE} nor {VAULT_FILE}; put one into the Secret of spec.encryption, or into that folder",
-            folder.display()
-        );
-        Ok(Self(entries))
-    }
-
-    fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(|text| text.as_str())
-    }
-}
 
 /// Returns the label of the wrapping key in a wrapped data key, such as `vault:v2`, or `None` if the text is malformed.
 /// The label appears in statuses and metrics.
@@ -90,41 +52,64 @@ impl SecretKey {
     }
 }
 
-/// The wrapping keys that the key folder provides: a current and a previous local key, and Vault.
+/// One provider of a wrapping key.
 pub(super) struct Provider {
-    key: Option<SecretKey>,
-    previous: Option<SecretKey>,
-    vault: Option<Vault>,
+    keys: WrappingKeys,
     hash: HashFn,
 }
 
+enum WrappingKeys {
+    /// The current key from a file, and the one from before a rotation.
+    Secret(Box<SecretKey>, Option<Box<SecretKey>>),
+    Vault(Box<Vault>),
+}
+
 impl Provider {
-    pub(super) fn new(entries: &Entries, suite: &dyn Suite) -> anyhow::Result<Self> {
-        let secret = |entry| entries.get(entry).map(|text| SecretKey::new(suite, entry, text));
-        let vault = |url| Vault::new(url, entries.get(TOKEN_FILE), entries.get(CA_FILE));
-        Ok(Self {
-            key: secret(KEY_FILE).transpose()?,
-            previous: secret(PREVIOUS_FILE).transpose()?,
-            vault: entries.get(VAULT_FILE).map(vault).transpose()?,
-            hash: suite.hash_fn(),
-        })
+    pub(super) fn new(config: &KeyProviderConfig, entries: &Entries, suite: &dyn Suite) -> anyhow::Result<Self> {
+        let keys = if let Some(url) = &config.vault_key {
+            WrappingKeys::Vault(Box::new(Vault::new(url, config, entries)?))
+        } else {
+            let secret = |entry| {
+                entries
+                    .get(entry)
+                    .map(|text| SecretKey::new(suite, entry, text).map(Box::new))
+            };
+            let key = secret(KEY_FILE).transpose()?.with_context(|| {
+                let folder = &config.key_folder;
+                format!("the folder {folder} has no entry {KEY_FILE}; put it into the Secret of spec.encryption, or into that folder")
+            })?;
+            WrappingKeys::Secret(key, secret(PREVIOUS_FILE).transpose()?)
+        };
+        let hash = suite.hash_fn();
+        Ok(Self { keys, hash })
+    }
+
+    /// Returns the URL of the transit key, if the provider is Vault.
+    pub(super) fn vault_key(&self) -> Option<String> {
+        match &self.keys {
+            WrappingKeys::Secret(..) => None,
+            WrappingKeys::Vault(vault) => Some(vault.url()),
+        }
     }
 
     pub(super) fn renew_token(&self) {
-        self.vault.iter().for_each(Vault::renew_token);
+        if let WrappingKeys::Vault(vault) = &self.keys {
+            vault.renew_token();
+        }
     }
 
-    /// Encrypts the data key with the current wrapping key: the local key if there is one, and otherwise Vault's.
+    /// Encrypts the data key with the provider's current wrapping key.
     pub(super) fn wrap(&self, data_key: &Key) -> anyhow::Result<String> {
-        if let Some(SecretKey { name, cipher }) = &self.key {
-            return Ok(format!(
-                "{name}:{}",
-                hex::encode(cipher.seal(CONTEXT, data_key.as_slice()))
-            ));
+        match &self.keys {
+            WrappingKeys::Secret(key, _) => {
+                let sealed = key.cipher.seal(CONTEXT, data_key.as_slice());
+                Ok(format!("{}:{}", key.name, hex::encode(sealed)))
+            }
+            WrappingKeys::Vault(vault) => {
+                let check = fingerprint(self.hash, data_key, CHECK_BYTES);
+                Ok(format!("{} {check}", vault.encrypt(data_key.as_slice())?))
+            }
         }
-        let vault = self.vault.as_ref().context("there is no wrapping key")?;
-        let check = fingerprint(self.hash, data_key, CHECK_BYTES);
-        Ok(format!("{} {check}", vault.encrypt(data_key.as_slice())?))
     }
 
     pub(super) fn unwrapped(&self, wrapped: &str) -> anyhow::Result<Key> {
@@ -135,28 +120,29 @@ impl Provider {
         };
         let name = wrapper_of(wrapped).ok_or_else(damaged)?;
         let key_of = |plain: &[u8]| <[u8; 32]>::try_from(plain).ok().map(Key::new);
-        if name.starts_with("vault") {
-            let vault = self.vault.as_ref().with_context(|| {
-                format!("the data key is wrapped by {name}, and there is no entry {VAULT_FILE}; put back {VAULT_FILE} and {TOKEN_FILE}")
-            })?;
-            let (ciphertext, check) = wrapped.rsplit_once(' ').ok_or_else(damaged)?;
-            let key =
-                key_of(&vault.decrypt(ciphertext)?).filter(|key| fingerprint(self.hash, key, CHECK_BYTES) == check);
-            key.with_context(|| {
-                format!("Vault answers with another key than that of {DATA_KEY_FILE}; check the entry {VAULT_FILE}, or put back a copy of the file")
-            })
-        } else {
-            let key = self.key.iter().chain(&self.previous).find(|it| it.name == name);
-            let key = key.with_context(|| {
-                format!(
-                    "the data key is wrapped by {name}, and the entries {KEY_FILE} and {PREVIOUS_FILE} have another key; put that one into {PREVIOUS_FILE}"
-                )
-            })?;
-            let sealed = wrapped.rsplit(':').next().and_then(|text| hex::decode(text).ok());
-            let plain = sealed.and_then(|sealed| key.cipher.open(CONTEXT, &sealed));
-            plain
-                .and_then(|plain| key_of(&Zeroizing::new(plain)))
-                .ok_or_else(damaged)
+        match &self.keys {
+            WrappingKeys::Vault(vault) if name.starts_with("vault") => {
+                let (ciphertext, check) = wrapped.rsplit_once(' ').ok_or_else(damaged)?;
+                let key = key_of(&vault.decrypt(ciphertext)?);
+                let key = key.filter(|key| fingerprint(self.hash, key, CHECK_BYTES) == check);
+                key.with_context(|| {
+                    format!("Vault answers with another key than that of {DATA_KEY_FILE}; check its address, or put back a copy of the file")
+                })
+            }
+            WrappingKeys::Secret(key, previous) if name.starts_with("secret") => {
+                let key = std::iter::once(key).chain(previous).find(|it| it.name == name);
+                let key = key.with_context(|| {
+                    format!(
+                        "the data key is wrapped by {name}, and the entries {KEY_FILE} and {PREVIOUS_FILE} have another key; put that one into {PREVIOUS_FILE}"
+                    )
+                })?;
+                let sealed = wrapped.rsplit(':').next().and_then(|text| hex::decode(text).ok());
+                let plain = sealed.and_then(|sealed| key.cipher.open(CONTEXT, &sealed));
+                plain
+                    .and_then(|plain| key_of(&Zeroizing::new(plain)))
+                    .ok_or_else(damaged)
+            }
+            _ => bail!("the data key is wrapped by {name} of another provider; name that in spec.encryption.previous"),
         }
     }
 }

@@ -93,6 +93,7 @@ impl Fixture {
             container: None,
             restart_digest: B256::ZERO,
             secrets: Default::default(),
+            key_providers: vec![],
         }
     }
 

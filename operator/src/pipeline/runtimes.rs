@@ -181,6 +181,7 @@ impl Outcomes {
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
         let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
         let files = node_files(facts, own, (chain, &enforced.list), keys, &groups, &peers)?;
+        let encryption = ctx.manifests.nodes.get(name).and_then(|it| it.spec.encryption.as_ref());
         let process = Process {
             namespace: ctx.manifests.namespace.clone(),
             node: name.clone(),
@@ -202,6 +203,7 @@ impl Outcomes {
                 .iter()
                 .map(|it| (it.folder.to_owned(), it.name.clone()))
                 .collect(),
+            key_providers: encryption.map(|it| it.providers()).unwrap_or_default(),
         };
         let network = NodeNetwork {
             node: name.clone(),

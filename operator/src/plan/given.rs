@@ -3,7 +3,7 @@
 //! A plan holds only the names of these Secrets. The edge checks each one, reports problems in the next observation, and delivers the
 //! listed keys to the node or agent as files. The constructors of [`GivenSecret`] list every kind of such a Secret.
 
-use althing_crds::v1alpha1::{NodeSpec, NodeStorage, StorageEngine, StoreConnection};
+use althing_crds::v1alpha1::{KeyProvider, NodeEncryption, NodeSpec, NodeStorage, StorageEngine, StoreConnection};
 use althing_types::store::{CA_FILE, CLIENT_FILE, URI_FILE};
 use althing_types::{backup, encryption};
 use serde::Serialize;
@@ -47,8 +47,9 @@ pub struct GivenSecret {
 
 impl GivenSecret {
     /// Every folder in which a node outside a container can have the files of a Secret, with their possible names.
-    pub const NODE_FOLDERS: [(&str, &[&str]); 3] = [
+    pub const NODE_FOLDERS: [(&str, &[&str]); 4] = [
         (CONNECTION_FOLDER, &[URI_FILE, CLIENT_FILE, CA_FILE]),
+        (encryption::PREVIOUS_KEY_FOLDER, encryption::FILES),
         (encryption::KEY_FOLDER, encryption::FILES),
         (backup::SECRET_FOLDER, backup::SECRET_FILES),
     ];
@@ -61,15 +62,10 @@ impl GivenSecret {
         {
             secrets = Self::of_connection(connection, connection_folder(storage, is_in_container));
         }
-        secrets.extend(spec.encryption.iter().map(|it| Self {
-            field: "spec.encryption.secretName",
-            name: it.secret_name.clone(),
-            label: Some(SecretLabel::UserOrAgency),
-            folder: encryption::KEY_FOLDER,
-            files: encryption::FILES,
-            required_key: None,
-            blocks_start: false,
-        }));
+        let providers = spec.encryption.iter().flat_map(NodeEncryption::providers);
+        for (provider, folder) in providers.zip(encryption::KEY_FOLDERS) {
+            secrets.extend(Self::of_key_provider(&provider, folder));
+        }
         secrets.extend(spec.backup.iter().map(|it| Self {
             field: "spec.backup.secretName",
             name: it.secret_name.clone(),
@@ -108,6 +104,30 @@ impl GivenSecret {
             blocks_start: true,
         }));
         secrets
+    }
+
+    /// Lists the Secrets of one provider in `spec.encryption`: its key, or its Vault token and certificate authority.
+    fn of_key_provider(provider: &KeyProvider, folder: &'static str) -> Vec<Self> {
+        let secret = |name: &String, files: &'static [&'static str]| Self {
+            field: "spec.encryption",
+            name: name.clone(),
+            label: Some(SecretLabel::UserOrAgency),
+            folder,
+            files,
+            required_key: files.first().copied(),
+            blocks_start: false,
+        };
+        let Some(vault) = &provider.vault else {
+            let key = |name| secret(name, &[encryption::KEY_FILE, encryption::PREVIOUS_FILE]);
+            return provider.secret_name.iter().map(key).collect();
+        };
+        let token = vault.auth.token_secret_name.iter();
+        let token = token.map(|name| secret(name, &[encryption::TOKEN_FILE, encryption::ADDRESS_FILE]));
+        let authority = vault.ca_secret_name.iter().map(|name| Self {
+            label: None,
+            ..secret(name, &[encryption::CA_FILE])
+        });
+        token.chain(authority).collect()
     }
 
     /// Describes the Secret `name` as the source of a bridge's foreign endpoints.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use althing_crds::v1alpha1::KeyProvider;
 pub use althing_types::config::Ports;
 use althing_types::{B256, GroupId, NodeId};
 use serde::{Deserialize, Serialize};
@@ -37,6 +38,9 @@ pub struct Process {
     /// restart. Their contents reach the node without one.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub secrets: BTreeSet<(String, String)>,
+    /// The providers in `spec.encryption`: the current one, and then the previous one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub key_providers: Vec<KeyProvider>,
 }
 
 impl Process {
@@ -61,7 +65,8 @@ impl Process {
                 process.restart_digest,
             )
         };
-        if fixed(self) != fixed(wanted) || self.secrets != wanted.secrets {
+        if fixed(self) != fixed(wanted) || self.secrets != wanted.secrets || self.key_providers != wanted.key_providers
+        {
             return Some(DisruptionReason::ConfigurationChanged);
         }
         let changed = |group: &ProcessGroup| {

@@ -23,13 +23,18 @@ fn with(all: &Manifests, field: &str, value: Value) -> Manifests {
     })
 }
 
+fn vault(key: &str, role: &str) -> Value {
+    json!({"vault": {"address": "https://vault", "key": key, "auth": {"kubernetes": {"role": role}}}})
+}
+
 fn with_sealed_vault() -> (Manifests, MemoryEdge) {
     let (all, mut edge) = running_in_cluster();
-    let all = with(&all, "encryption", json!({"secretName": "disk"}));
+    let all = with(&all, "encryption", vault("disk", "node"));
     edge.converge(&all, "trade", now());
     *encryption(&mut edge) = EncryptionStatus {
         cipher: Some("AES-256-GCM".to_owned()),
         wrapped_by: Some("vault:v1".to_owned()),
+        vault_key: Some("https://vault/v1/transit/keys/disk".to_owned()),
         problem: Some("Vault is sealed".to_owned()),
     };
     (all, edge)
@@ -95,9 +100,28 @@ fn missed_answer_does_not_release_a_restart() {
 }
 
 #[test]
-fn another_secret_a_suspension_and_a_node_without_its_key_do_not_wait() {
+fn change_of_provider_waits_until_the_former_one_is_named_as_previous() {
     let (all, mut edge) = with_sealed_vault();
-    let repaired = with(&all, "encryption", json!({"secretName": "other"}));
+    for (problem, mut wanted) in [
+        (None, json!({"secretName": "disk"})),
+        (None, vault("other", "node")),
+        (None, vault("disk", "untested")),
+        (Some("Vault does not encrypt"), json!({"secretName": "disk"})),
+        (Some("Vault does not encrypt"), vault("other", "node")),
+    ] {
+        encryption(&mut edge).problem = problem.map(str::to_owned);
+        let why = held(&mut edge, &with(&all, "encryption", wanted.clone())).unwrap();
+        assert!(why.contains("spec.encryption.previous"), "{why}");
+        wanted["previous"] = vault("disk", "node");
+        let why = held(&mut edge, &with(&all, "encryption", wanted));
+        assert_eq!(why.is_some(), problem.is_some(), "{why:?}");
+    }
+}
+
+#[test]
+fn another_role_a_suspension_and_a_node_without_its_key_do_not_wait() {
+    let (all, mut edge) = with_sealed_vault();
+    let repaired = with(&all, "encryption", vault("disk", "other"));
     assert_eq!(held(&mut edge, &repaired), None);
     assert_eq!(held(&mut edge, &with(&all, "suspend", json!(true))), None);
     encryption(&mut edge).cipher = None;

@@ -159,6 +159,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(companies::joiner_is_a_sealer_again_after_a_restore),
         case!(backups::deleted_namespace_returns_from_git_s3_and_its_keys),
         case!(encryption::key_of_a_disk_is_awaited_and_rotated_in_its_secret),
+        case!(encryption::node_logs_in_to_vault_and_is_not_restarted_while_it_is_sealed),
         case!(companies::identities_return_when_a_backup_is_restored),
         case!(issuer::renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself),
         case!(issuer::keys_under_a_passphrase_run_and_an_agency_gets_a_new_key),

@@ -22,8 +22,8 @@ pub use group::{FlowLimits, GroupConfig, Retention, StorageEngine, StoreConfig, 
 pub use group_file::{group_settings, parse_group_config, render_group_config, without_allowlist};
 pub use ledger_source::{Available, LedgerSource};
 pub use node::{
-    Blacklist, ChainConfig, ChannelTls, ClientAuth, EncryptionConfig, GroupPaths, IdentityFiles, LogConfig, LogFormat,
-    LogLevel, MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
+    Blacklist, ChainConfig, ChannelTls, ClientAuth, EncryptionConfig, GroupPaths, IdentityFiles, KeyProviderConfig,
+    LogConfig, LogFormat, LogLevel, MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 pub use node_file::{node_settings, parse_node_config, render_node_config};
 pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};

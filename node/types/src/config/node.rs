@@ -44,15 +44,37 @@ pub struct NodeConfig {
 pub struct EncryptionConfig {
     /// Whether ledgers and vote logs are encrypted on disk.
     pub enable: bool,
-    /// The folder with the wrapping key, or with Vault's address and token. [`crate::encryption`] lists the files.
+    /// The provider that wraps the data key.
+    pub current: KeyProviderConfig,
+    /// The provider that unwraps the data key if the current one cannot.
+    pub previous: KeyProviderConfig,
+}
+
+/// One provider of a wrapping key: Vault if `vault_key` is set, and otherwise a file in `key_folder`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyProviderConfig {
+    /// The folder with the wrapping key, or with the credentials for Vault. [`crate::encryption`] lists the files.
     pub key_folder: String,
+    /// The URL of a key in Vault's transit engine.
+    pub vault_key: Option<String>,
+    /// The role for Vault's Kubernetes authentication, or `None` to use a Vault token.
+    pub vault_role: Option<String>,
+    /// The path of that authentication method, or `None` for `auth/kubernetes`.
+    pub vault_auth_path: Option<String>,
 }
 
 impl Default for EncryptionConfig {
     fn default() -> Self {
+        let in_folder = |folder: &str| KeyProviderConfig {
+            key_folder: folder.to_owned(),
+            vault_key: None,
+            vault_role: None,
+            vault_auth_path: None,
+        };
         Self {
             enable: false,
-            key_folder: crate::encryption::KEY_FOLDER.to_owned(),
+            current: in_folder(crate::encryption::KEY_FOLDER),
+            previous: in_folder(crate::encryption::PREVIOUS_KEY_FOLDER),
         }
     }
 }

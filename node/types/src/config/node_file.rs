@@ -243,7 +243,14 @@ fn log(s: &mut SectionVisitor<'_>, c: &mut LogConfig) -> Rows {
 #[rustfmt::skip]
 fn encryption(s: &mut SectionVisitor<'_>, c: &mut EncryptionConfig) -> Rows {
     s.value("enable", &mut c.enable, boolean(), "Encrypt the ledgers and vote logs on the disk. An existing ledger is not converted.")?;
-    s.text("key_folder", &mut c.key_folder, "The folder with the wrapping key, or with the address and token of Vault.")?;
+    s.text("key_folder", &mut c.current.key_folder, "The folder with the wrapping key, or with the credentials for Vault.")?;
+    s.optional_text("vault_key", &mut c.current.vault_key, "The URL of a transit key, such as `https://vault:8200/v1/transit/keys/althing`. Without it, the file `key` wraps the data key.")?;
+    s.optional_text("vault_role", &mut c.current.vault_role, "The role for logging in to Vault with the file `jwt`. Without it, the file `token` is used.")?;
+    s.optional_text("vault_auth_path", &mut c.current.vault_auth_path, "The path of that login method. Without it, `auth/kubernetes`.")?;
+    s.text("previous_key_folder", &mut c.previous.key_folder, "The `key_folder` of the previous provider, which only unwraps the data key.")?;
+    s.optional_text("previous_vault_key", &mut c.previous.vault_key, "The `vault_key` of the previous provider.")?;
+    s.optional_text("previous_vault_role", &mut c.previous.vault_role, "The `vault_role` of the previous provider.")?;
+    s.optional_text("previous_vault_auth_path", &mut c.previous.vault_auth_path, "The `vault_auth_path` of the previous provider.")?;
     s.ignored(&["key_manager_ip", "key_manager_port", "cipher_data_key"])
 }
 

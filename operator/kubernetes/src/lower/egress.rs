@@ -25,7 +25,6 @@ use crate::names::label;
 const DNS_PORTS: [i32; 2] = [53, 5353];
 const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
-const VAULT_PORT: u16 = 8200;
 
 /// Returns the ports that a node connects to outside its namespace: those of its external database, its S3 backup
 /// target, Vault and its external peers.
@@ -53,8 +52,7 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     };
     let backups = node.spec.backup.as_ref().filter(|it| it.target.starts_with("s3://"));
     let backups = backups.map(|it| endpoint_port(it.endpoint.as_deref().unwrap_or_default()));
-    // Only the Secret says whether the key is in Vault.
-    let vault = node.spec.encryption.as_ref().map(|_| VAULT_PORT);
+    let vault = super::vault::ports(node.process);
     peers.chain(store.iter().copied()).chain(backups).chain(vault).collect()
 }
 

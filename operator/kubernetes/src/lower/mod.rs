@@ -39,6 +39,7 @@ mod security;
 mod service;
 mod stateful_set;
 mod store;
+mod vault;
 mod volume;
 
 #[cfg(test)]

@@ -363,6 +363,7 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     };
     let of_people = node.lowering.desired.secrets.get(name).into_iter().flatten();
     let sources = iter::once(public)
+        .chain(super::vault::tokens(node.process))
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
         .chain(of_people.map(given::projection))
         .collect();

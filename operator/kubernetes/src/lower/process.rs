@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use althing_crds::v1alpha1::KeyProvider;
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use althing_operator::plan::{Container, Ports, Process, ProcessGroup};
 use althing_types::{B256, NodeId};
@@ -31,6 +32,9 @@ pub struct PodProcess {
     /// The folder and name of each user's Secret that the pod mounts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub secrets: BTreeSet<(String, String)>,
+    /// The providers in `spec.encryption`: the current one, and then the previous one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub key_providers: Vec<KeyProvider>,
 }
 
 impl PodProcess {
@@ -45,6 +49,7 @@ impl PodProcess {
             container: process.container.clone(),
             restart_digest: process.restart_digest,
             secrets: process.secrets.clone(),
+            key_providers: process.key_providers.clone(),
         }
     }
 
@@ -75,6 +80,7 @@ impl PodProcess {
             container: self.container,
             restart_digest: self.restart_digest,
             secrets: self.secrets,
+            key_providers: self.key_providers,
         }
     }
 }

@@ -48,7 +48,7 @@ pub(super) fn limit_report(
         total += bytes * groups.get(id).unwrap_or(&1);
     }
     if let Some(it) = &mut report.encryption {
-        for text in [&mut it.cipher, &mut it.wrapped_by, &mut it.problem]
+        for text in [&mut it.cipher, &mut it.wrapped_by, &mut it.vault_key, &mut it.problem]
             .into_iter()
             .flatten()
         {

@@ -88,6 +88,7 @@ impl PodObserver<'_> {
             container: None,
             restart_digest: B256::ZERO,
             secrets: BTreeSet::new(),
+            key_providers: vec![],
         })
     }
 

@@ -19,7 +19,17 @@ use crate::plan::{Endpoint, connection_folder};
 /// later.
 pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
     let mut config = node_config(&spec.settings)?;
-    config.encryption.enable = spec.encryption.is_some();
+    if let Some(encryption) = &spec.encryption {
+        config.encryption.enable = true;
+        let settings = [&mut config.encryption.current, &mut config.encryption.previous];
+        for (provider, settings) in encryption.providers().into_iter().zip(settings) {
+            settings.vault_key = provider.vault.as_ref().map(|it| it.url());
+            if let Some(login) = provider.vault.and_then(|it| it.auth.kubernetes) {
+                settings.vault_role = Some(login.role);
+                settings.vault_auth_path = login.path;
+            }
+        }
+    }
     if let Some(p2p) = &spec.p2p {
         config.blacklist.node_ids = node_ids("spec.p2p.deny", &p2p.deny)?;
         config.whitelist = node_ids("spec.p2p.allow", &p2p.allow)?;

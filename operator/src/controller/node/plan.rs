@@ -191,6 +191,11 @@ pub fn plan(
     let secrets = usable_secrets(ctx, &node.name, endpoint.container.is_some())?;
     account_hold(ctx, &node.name).map_or(Ok(()), Err)?;
     let certificate = certificate?;
+    let providers = [&spec.config.encryption.current, &spec.config.encryption.previous];
+    if endpoint.container.is_none() && providers.iter().any(|it| it.vault_role.is_some()) {
+        let found = "vault.auth.kubernetes, which needs a pod";
+        return Err(Hold::field("spec.encryption", found, "vault.auth.tokenSecretName"));
+    }
     let listener = listener.transpose()?;
     Ok(facts(Some(OwnNode {
         certificate,

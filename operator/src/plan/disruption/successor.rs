@@ -5,7 +5,8 @@
 //! [`SuccessorFirst`](super::Rule::SuccessorFirst) applies to all alike. A report describes the present process, so a
 //! fault does not count if the pending change replaces the setting that causes it.
 
-use althing_types::encryption::KEY_FOLDER;
+use althing_crds::v1alpha1::KeyProvider;
+use althing_types::encryption::EncryptionStatus;
 use althing_types::store::StoreState;
 
 use super::{NodeSnapshot, Rule};
@@ -35,21 +36,48 @@ pub(crate) fn add_reported_obstruction(node: &mut NodeSnapshot, observed: &Obser
 /// Returns a warning if a node has its data key now, but might not obtain it after a restart. A node that is still
 /// waiting for its key reports halted groups instead, and loses nothing by a restart.
 pub(crate) fn data_key_warning(observed: &Observed, node: &NodeName) -> Option<String> {
-    let reported = observed.reports.get(node).and_then(|it| it.encryption.as_ref());
-    let status = reported.or_else(|| observed.encryption.get(node))?;
+    let status = encryption_status(observed, node)?;
     let why = status.problem.as_ref().filter(|_| status.cipher.is_some())?;
     Some(format!("it may not get its data key after a restart: {why}"))
 }
 
-/// Describes a failing data key, unless the node is about to get another Secret for it.
+fn encryption_status<'a>(observed: &'a Observed, node: &NodeName) -> Option<&'a EncryptionStatus> {
+    let reported = observed.reports.get(node).and_then(|it| it.encryption.as_ref());
+    reported.or_else(|| observed.encryption.get(node))
+}
+
+/// Returns whether `provider` names the transit key that wraps the data key, or a Secret if no transit key does.
+fn may_unwrap(provider: &KeyProvider, status: &EncryptionStatus) -> bool {
+    provider.vault.as_ref().map(|it| it.url()) == status.vault_key
+}
+
+/// Returns whether `wanted` still names the provider that wraps the data key. While that provider works, it must stay
+/// exactly as it is, because new credentials are untested. While it fails, other credentials may be the repair.
+fn keeps_provider(status: &EncryptionStatus, running: &Process, wanted: &Process) -> bool {
+    let working = running.key_providers.first().filter(|_| status.problem.is_none());
+    wanted.key_providers.iter().any(|it| may_unwrap(it, status))
+        && working.is_none_or(|it| wanted.key_providers.contains(it))
+}
+
+/// Describes why the next process might not unwrap the data key: it would lack the provider that wraps the key, or it
+/// would use the same provider, which fails.
 fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> Option<String> {
     let node = &wanted.node;
-    let mut kept = found.process.secrets.intersection(&wanted.secrets);
-    if !kept.any(|(folder, _)| folder == KEY_FOLDER) {
-        return None;
-    }
+    let running = found.process.key_providers.first()?;
+    let next = wanted.key_providers.first()?;
     if observed.reports.contains_key(node) || observed.encryption.contains_key(node) {
-        return data_key_warning(observed, node);
+        let status = encryption_status(observed, node).filter(|it| it.cipher.is_some())?;
+        if !keeps_provider(status, &found.process, wanted) {
+            let key = status.vault_key.as_deref().unwrap_or("a key from a Secret");
+            return Some(format!(
+                "its data key is still wrapped by {key}; keep the former settings of that provider in spec.encryption.previous"
+            ));
+        }
+        // A move away from a failing provider repairs nothing if that provider has to unwrap the key once more. On one
+        // machine, however, the move itself causes a failure, because it replaces the files of the running process.
+        let mut candidates = wanted.key_providers.iter().filter(|it| may_unwrap(it, status));
+        let is_repair = next != running && (!observed.queries_nodes || candidates.any(|it| it != running));
+        return data_key_warning(observed, node).filter(|_| !is_repair);
     }
     // A missed answer of a working node must not release its restart.
     let object = ObjectRef::Node(node.clone());

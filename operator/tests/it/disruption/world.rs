@@ -169,6 +169,7 @@ impl World {
             container: container(image),
             restart_digest: B256::ZERO,
             secrets: Default::default(),
+            key_providers: vec![],
         }
     }
 

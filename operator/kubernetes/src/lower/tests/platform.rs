@@ -155,9 +155,12 @@ fn narrowed_egress_reaches_the_pods_behind_the_service_of_its_backups() {
 fn narrowed_egress_lets_an_encrypted_node_reach_vault() {
     let mut fixture = with_template(json!({"egress": {}}));
     let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
-    spec.encryption = serde_json::from_value(json!({"secretName": "disk"})).unwrap();
+    let vault = json!({"address": "https://vault", "key": "disk", "auth": {"tokenSecretName": "token"}});
+    spec.encryption = serde_json::from_value(json!({"vault": vault})).unwrap();
+    fixture.converge();
     let policy = fixture.child(ChildKind::NetworkPolicy, "node-0").body;
-    assert_eq!(policy["spec"]["egress"][3]["ports"][0]["port"], 8200);
+    assert_eq!(policy["spec"]["egress"][3]["ports"][0]["port"], 443);
+    assert_eq!(policy["spec"]["egress"][3]["ports"][1]["port"], 8200);
 }
 
 #[test]

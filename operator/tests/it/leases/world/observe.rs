@@ -164,5 +164,6 @@ fn process(i: usize, operator: usize) -> Process {
         container: None,
         restart_digest: B256::ZERO,
         secrets: Default::default(),
+        key_providers: vec![],
     }
 }
