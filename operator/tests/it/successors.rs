@@ -113,8 +113,13 @@ fn change_of_provider_waits_until_the_former_one_is_named_as_previous() {
         let why = held(&mut edge, &with(&all, "encryption", wanted.clone())).unwrap();
         assert!(why.contains("spec.encryption.previous"), "{why}");
         wanted["previous"] = vault("disk", "node");
-        let why = held(&mut edge, &with(&all, "encryption", wanted));
-        assert_eq!(why.is_some(), problem.is_some(), "{why:?}");
+        let moved = with(&all, "encryption", wanted);
+        // On one machine, every move makes the running process report a problem.
+        for is_cluster in [true, false] {
+            edge.observed.queries_nodes = is_cluster;
+            let why = held(&mut edge, &moved);
+            assert_eq!(why.is_some(), is_cluster && problem.is_some(), "{why:?}");
+        }
     }
 }
 
