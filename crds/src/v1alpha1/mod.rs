@@ -12,6 +12,7 @@ mod backup;
 mod bridge;
 mod common;
 mod consortium;
+mod encryption;
 mod genesis_account;
 mod group;
 mod node;
@@ -38,6 +39,7 @@ pub use consortium::{
     Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar, REGISTRAR_MOVE_STEPS,
     Registrar, Revocations, Trust,
 };
+pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
 pub use genesis_account::GenesisAccount;
 pub use group::{
     AgencyRequests, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
@@ -50,9 +52,7 @@ pub use node::{
 };
 pub use opaque::opaque_content;
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
-pub use storage::{
-    NodeEncryption, NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase,
-};
+pub use storage::{NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase};
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
 pub use tolerance::{AgencyPowers, AgencyTolerance, Power};

@@ -1,4 +1,4 @@
-//! The storage settings of a Node: volume, external database, retention and encryption.
+//! The storage settings of a Node: volume, external database and retention.
 
 use kube_derive::KubeSchema;
 use schemars::JsonSchema;
@@ -22,6 +22,15 @@ pub struct NodeStorage {
         regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
     )]
     pub size: Option<String>,
+    /// The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. By default
+    /// the volume grows only with `size`, which this field does not limit. It has no effect with an external database
+    /// or with `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(
+        length(min = 1, max = 32),
+        regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
+    )]
+    pub max_size: Option<String>,
     /// The storage class of the volume. Defaults to the cluster's default class. An existing volume keeps its class.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
@@ -108,18 +117,6 @@ pub struct StoreConnection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub ca_secret_name: Option<String>,
-}
-
-/// The key under which a node encrypts the ledgers and vote logs on its disk.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeEncryption {
-    /// The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
-    /// rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
-    /// Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
-    /// `althing up` reads it from the manifests.
-    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
-    pub secret_name: String,
 }
 
 /// The state of a node's migration to or from an external database. The last known state is kept while the node is

@@ -50,8 +50,9 @@ around:
     genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
     "local.acceptedPowers[]": {agency: agency-a, powers: [MakeBlocks]}
   Node:
+    encryption.vault: &vault {address: "https://nowhere.example", key: disk, caSecretName: nothing, auth: {kubernetes: {role: node}}}
+    encryption.previous.vault: *vault
     "resources.claims[]": {name: device}
-    encryption: {secretName: nothing}
     backup: {target: {s3: {bucket: ledgers}, credentialsSecretName: nothing}, encryptionKeySecretName: nothing}
     backup.target.azure: {account: bank, container: ledgers}
     backup.target.gcs: {bucket: ledgers}
@@ -67,7 +68,7 @@ unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
   Agency: [approval, image, suspend]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil, local.startAtBlock0]
-  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, storage.engine, suspend]
+  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, storage.engine, storage.maxSize, suspend]
 
 values:
   Bridge:
@@ -283,6 +284,21 @@ values:
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
     serviceAccountName: {wrong: nothing, others: althing-operator}
     settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
+    encryption.previous.secretName: {wrong: nothing}
+    encryption.previous.vault.address: {wrong: "https://nowhere.example"}
+    encryption.previous.vault.auth.kubernetes.path: {wrong: nothing}
+    encryption.previous.vault.auth.kubernetes.role: {wrong: nothing}
+    encryption.previous.vault.auth.tokenSecretName: {wrong: nothing}
+    encryption.previous.vault.caSecretName: {wrong: nothing}
+    encryption.previous.vault.key: {wrong: nothing}
+    encryption.previous.vault.path: {wrong: nothing}
+    encryption.vault.address: {wrong: "https://nowhere.example"}
+    encryption.vault.auth.kubernetes.path: {wrong: nothing}
+    encryption.vault.auth.kubernetes.role: {wrong: nothing}
+    encryption.vault.auth.tokenSecretName: {wrong: nothing}
+    encryption.vault.caSecretName: {wrong: nothing}
+    encryption.vault.key: {wrong: nothing}
+    encryption.vault.path: {wrong: nothing}
     encryption.secretName: {wrong: nothing}
     backup.disabled: {usual: true}
     backup.encryptionKeySecretName: {wrong: nothing, others: althing.backup}
@@ -317,6 +333,7 @@ values:
     storage.archive: {usual: true}
     storage.indexAccounts: {usual: true}
     storage.localBlocks: {usual: 5000, small: 16, large: 1000000000}
+    storage.maxSize: {usual: 20Gi, small: "1", large: 999999Ti}
     storage.restored: {usual: 1, large: 1000000}
     storage.retention.blocks: {usual: 100000, small: 1000, large: 1000000000}
     storage.retention.copies: {usual: 1, small: 0, large: 256}

@@ -47,6 +47,7 @@ mod stores;
 mod tenants;
 mod turns;
 mod upgrades;
+mod volumes;
 mod votes;
 mod waiting;
 mod web;
@@ -149,6 +150,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(turns::a_stopped_group_goes_on_when_the_old_volume_is_bound_again),
         case!(turns::a_node_whose_claim_is_being_deleted_is_not_restarted),
         case!(neighbours::restart_goes_on_when_allow_eviction_is_forgotten),
+        case!(volumes::volume_that_is_a_folder_is_reported_as_unable_to_grow),
         case!(neighbours::group_goes_on_when_an_allow_list_omits_a_sealer),
         case!(neighbours::node_is_repaired_when_a_new_group_names_a_missing_sealer),
         case!(neighbours::node_stays_ready_when_a_new_node_wants_its_service_s_name),
@@ -157,6 +159,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(companies::joiner_is_a_sealer_again_after_a_restore),
         case!(backups::deleted_namespace_returns_from_git_s3_and_its_keys),
         case!(encryption::key_of_a_disk_is_awaited_and_rotated_in_its_secret),
+        case!(encryption::node_logs_in_to_vault_and_is_not_restarted_while_it_is_sealed),
         case!(companies::identities_return_when_a_backup_is_restored),
         case!(companies::copy_from_before_the_first_block_starts_no_group),
         case!(issuer::renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself),

@@ -34,7 +34,6 @@ const CREDENTIAL_SERVERS: [(&str, i32); 4] = [
 ];
 const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
-const VAULT_PORT: u16 = 8200;
 
 /// Returns the ports that a node connects to outside its namespace: those of its external database,
 /// Vault and its external peers.
@@ -60,8 +59,7 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
         // The spec of a node that is migrating out of its database no longer names the database's engine.
         Some(_) => &[POSTGRESQL_PORT, MONGODB_PORT],
     };
-    // Only the Secret says whether the key is in Vault.
-    let vault = node.spec.encryption.as_ref().map(|_| VAULT_PORT);
+    let vault = super::vault::ports(node.process);
     peers.chain(store.iter().copied()).chain(vault).collect()
 }
 

@@ -365,6 +365,7 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     };
     let of_people = node.lowering.desired.secrets.get(name).into_iter().flatten();
     let sources = iter::once(public)
+        .chain(super::vault::tokens(node.process))
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
         .chain(node.backup().as_ref().and_then(given::backup_token))
         .chain(of_people.map(given::projection))

@@ -87,6 +87,7 @@ impl PodObserver<'_> {
             container: None,
             restart_digest: B256::ZERO,
             secrets: BTreeSet::new(),
+            key_providers: vec![],
         })
     }
 
