@@ -120,7 +120,8 @@ pub trait Backend: Send + Sync {
     fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value, access: Access) -> Pending<'a, Value>;
 
     /// Runs `althing-node` with `arguments` and the configuration of `node`, and returns whether it succeeded and its
-    /// standard output. Its standard error is forwarded while it runs.
+    /// standard output. Its standard error is forwarded while it runs, except on a cluster for `backup verify` and
+    /// `backup restore`, which get a pod of their own.
     fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)>;
 
     /// Reads the private key with which `agency` signs governance votes. The agency's keys must be in this namespace.

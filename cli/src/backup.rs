@@ -15,7 +15,7 @@ use crate::terminal::output::Format;
 use crate::terminal::paint::Style;
 
 /// The arguments that select the nodes and groups whose ledgers a backup command works on.
-#[derive(Debug, Default, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub struct Ledgers {
     /// The nodes [default: each that has spec.backup]
     #[arg(value_name = "NODE")]
@@ -26,7 +26,7 @@ pub struct Ledgers {
 }
 
 /// The option `--from` of the commands that read backups.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct Source {
     /// Read another node's backups in the same target: its nodeID, or the first 16 digits [default: the node's own]
     #[arg(long, value_name = "NODEID")]

@@ -27,7 +27,7 @@ pub struct VerifyArgs {
 }
 
 /// The option `--scratch` of the commands that verify a ledger by rebuilding it.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct Scratch {
     /// A folder of the node's machine with room for one ledger [default: that of the group's data]
     #[arg(long, value_name = "FOLDER")]

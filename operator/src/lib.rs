@@ -32,6 +32,7 @@
 //! - `bundle_gossip` has the signed bundles of public data that agencies exchange through their nodes.
 //! - `genesis` and `accounts` build a group's genesis. `node_files` renders a node's files, and `sdk` those for an
 //!   application.
+//! - `verification` schedules the trial restores of ledger backups.
 //! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `why`.
 //! - `quantity` compares Kubernetes resource quantities.
 //! - `edge` has the traits and the reconciliation round of a synchronous edge.
@@ -57,6 +58,7 @@ pub mod severity;
 pub mod status;
 pub mod suite;
 pub mod transaction;
+pub mod verification;
 
 pub use controller::group::inventory::id_of as group_id;
 pub use pipeline::{EffectiveManifests, in_force, plan, plan_namespace};

@@ -32,6 +32,7 @@ use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource};
 use serde_json::Value;
 
+use crate::backup::ledger_pods::LedgerPods;
 use crate::extras::{self, Extras};
 use crate::index::index;
 use crate::reports::{self, within};
@@ -377,7 +378,23 @@ impl Backend for ClusterBackend {
     }
 
     fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)> {
-        Box::pin(exec::run_node(self.api(), node, arguments))
+        Box::pin(async move {
+            let snapshot = self.snapshot();
+            let pods = LedgerPods {
+                client: &self.client,
+                manifests: &snapshot.manifests,
+                node,
+            };
+            match arguments {
+                [command, action, options @ ..] if command == "backup" && action == "verify" => {
+                    Box::pin(pods.verify(options)).await
+                }
+                [command, action, ..] if command == "backup" && action == "restore" => {
+                    Box::pin(pods.restore(arguments)).await
+                }
+                _ => Box::pin(exec::run_node(self.api(), node, arguments)).await,
+            }
+        })
     }
 
     fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {

@@ -102,6 +102,8 @@ const CLUSTER: &[&str] = &[
     "backup -n trade trade.age --recipient \"$(age-keygen -y backup.key)\"",
     "backup now -n trade",
     "backup list -n trade node-0",
+    "backup rehearse -n trade --identity backup.key",
+    "backup restore -n trade node-0 --group 1 --height 1200",
     "backup verify -n trade node-0",
     "restore -n trade trade.age --identity backup.key",
     "completion zsh >~/.zfunc/_kubectl-althing",

@@ -20,6 +20,7 @@ mod storage;
 mod template;
 mod timestamp;
 mod tolerance;
+mod verification;
 
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
@@ -54,3 +55,4 @@ pub use storage::{
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
 pub use tolerance::{AgencyPowers, AgencyTolerance, Power};
+pub use verification::{FailedVerification, VerificationStatus};

@@ -12,6 +12,7 @@ use super::backup::NodeBackup;
 use super::common::{Attestation, DeletionPolicy};
 use super::storage::{NodeEncryption, NodeStorage, NodeStoreStatus};
 use super::template::Template;
+use super::verification::VerificationStatus;
 
 /// Expands to a CEL list of a node's four ports, with the Kubernetes default for each port that is not set.
 macro_rules! ports {
@@ -63,6 +64,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the node's certificate", priority = "1"),
     printcolumn(name = "Database", type_ = "string", json_path = ".status.store.phase", description = "The phase of the migration to or from an external database", priority = "1"),
     printcolumn(name = "Backup", type_ = "date", json_path = ".status.lastBackupTime", description = "Time since the last good backup of all its ledgers", priority = "1"),
+    printcolumn(name = "Verified", type_ = "date", json_path = ".status.lastVerifiedTime", description = "Time since the last successful trial restore of its backups", priority = "1"),
     printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "The public key of the node", priority = "1"),
     printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
@@ -377,6 +379,12 @@ pub struct NodeStatus {
     /// had then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Time>,
+    /// The time of the last successful scheduled verification (trial restore) of the backups in the present target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_verified_time: Option<Time>,
+    /// The state of the scheduled verifications. Absent until the node's first backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification: Option<VerificationStatus>,
     /// The name of the safety rule that blocks a pending restart or eviction of the node, such as `QuorumFirst`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]

@@ -64,7 +64,12 @@ fn column_shows_past_times_as_age_and_future_times_verbatim() {
     for crd in definitions() {
         let columns = crd.spec.versions[0].additional_printer_columns.iter().flatten();
         for column in columns {
-            let is_past = [".metadata.creationTimestamp", ".status.lastBackupTime"].contains(&&*column.json_path);
+            let is_past = [
+                ".metadata.creationTimestamp",
+                ".status.lastBackupTime",
+                ".status.lastVerifiedTime",
+            ]
+            .contains(&&*column.json_path);
             assert_eq!(
                 column.type_ == "date",
                 is_past,

@@ -231,7 +231,12 @@ impl Write {
                 "it deletes without preconditions"
             );
         }
-        ensure!(self.verb() != "create" || !self.is_about("pods"), "it makes a pod");
+        // The names of the pods of StatefulSets end in their ordinal. The operator itself creates only backup pods.
+        let creates_pod = self.verb() == "create" && self.is_about("pods");
+        ensure!(
+            !creates_pod || !self.name().ends_with("-0"),
+            "it makes the pod of a node or agent"
+        );
         ensure!(self.verb() != "deletecollection", "it deletes a whole collection");
         let body = self.request().map(ToString::to_string).unwrap_or_default();
         // "PRIVATE KEY" as it is, and in base64 at each of its three alignments.

@@ -9,6 +9,7 @@ use althing_crypto::Suite;
 use althing_replica::GroupSpec;
 use althing_replica::join::Scope;
 use althing_types::config::NodeConfig;
+use althing_types::text::shortened;
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
@@ -24,6 +25,9 @@ use crate::group::environment;
 use crate::os::clock::Clock;
 use crate::os::one_line::one_line;
 
+/// The number of bytes that Kubernetes keeps of a pod's termination message.
+const RESULT_BYTES_MAX: usize = 4096;
+
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     #[command(subcommand)]
@@ -37,6 +41,9 @@ pub(crate) struct Options {
     /// Print one JSON document
     #[arg(long, global = true)]
     json: bool,
+    /// Also write the report, or else the first error, to this file, within the size of a pod's termination message
+    #[arg(long, value_name = "FILE", global = true)]
+    result: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -58,6 +65,9 @@ enum Action {
     Restore {
         #[arg(long)]
         height: Option<u64>,
+        /// Do nothing if this time has passed; a pod may start long after it was requested
+        #[arg(long, value_name = "TIME")]
+        start_by: Option<jiff::Timestamp>,
     },
 }
 
@@ -66,6 +76,15 @@ type Report = (Value, Vec<String>);
 
 /// Runs a backup command for each selected group and prints the results. Returns whether it succeeded for all.
 pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> {
+    if let Action::Restore {
+        start_by: Some(limit), ..
+    } = options.action
+    {
+        ensure!(
+            jiff::Timestamp::now() <= limit,
+            "nothing was restored, because the restore had to start by {limit}; check the clocks, and run it again"
+        );
+    }
     let config = files.config()?;
     ensure!(
         config.backup.is_set(),
@@ -91,23 +110,37 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
     let mut groups = files.group_ids(&node.config)?;
     groups.retain(|group| options.group.is_none_or(|wanted| wanted == group.get()));
     ensure!(!groups.is_empty(), "this node has no such group");
-    let mut is_good = true;
+    let mut first_error = None;
+    let mut report = String::new();
     let mut values = serde_json::Map::new();
     let mut out = std::io::stdout();
     for group in groups {
         let (value, lines) = node.act(group, &options.action).unwrap_or_else(|error| {
-            is_good = false;
+            first_error.get_or_insert_with(|| format!("group {group}: {}", one_line(&error)));
             (json!({"error": one_line(&error)}), vec![one_line(&error)])
         });
         values.insert(group.to_string(), value);
         for line in lines.iter().filter(|_| !options.json) {
-            writeln!(out, "group {group}: {line}")?;
+            let line = format!("group {group}: {line}\n");
+            out.write_all(line.as_bytes())?;
+            report += &line;
         }
     }
     if options.json {
-        writeln!(out, "{:#}", Value::Object(values))?;
+        let document = Value::Object(values);
+        writeln!(out, "{document:#}")?;
+        report = document.to_string();
     }
-    Ok(is_good)
+    if let Some(file) = &options.result {
+        let text = match &first_error {
+            // A character has at most four bytes.
+            Some(error) => shortened(error, RESULT_BYTES_MAX / 4),
+            None if report.len() <= RESULT_BYTES_MAX => report,
+            None => json!("it succeeded for every group; --group shows the details of one").to_string(),
+        };
+        std::fs::write(file, text).with_context(|| format!("write {}", file.display()))?;
+    }
+    Ok(first_error.is_none())
 }
 
 struct Node<'a> {
@@ -132,7 +165,7 @@ impl Node<'_> {
                 let scratch = Scratch::create(&spec, scratch.as_ref())?;
                 self.restore(&spec, None, Some(&scratch), |restore| verify(restore, &scratch.path))
             }
-            Action::Restore { height } => self.restore(&spec, *height, None, |restore| {
+            Action::Restore { height, .. } => self.restore(&spec, *height, None, |restore| {
                 self.require_empty_store(&spec)?;
                 let restored = restore.install()?.with_context(|| none(restore.archive))?;
                 let head = &restored.head;
@@ -178,7 +211,10 @@ impl Node<'_> {
         scratch: Option<&Scratch>,
         work: impl FnOnce(&Restore<'_>) -> anyhow::Result<Report>,
     ) -> anyhow::Result<Report> {
-        let engines = crate::encryption::engines(self.files, &self.config, &self.suite)?;
+        let engines = match scratch {
+            Some(_) => crate::encryption::scratch_engines(&self.config, &*self.suite)?,
+            None => crate::encryption::engines(self.files, &self.config, &self.suite)?,
+        };
         let lines = ProgressLines::new(spec.genesis.group_id, scratch);
         let (mut value, mut text) = work(&Restore {
             archive: &self.archive(spec)?,
@@ -189,7 +225,8 @@ impl Node<'_> {
             last_written: schedule::last_written(&spec.folder, &self.config.backup).filter(|_| self.from.is_none()),
             progress: &|progress| lines.show(progress),
             stopped: &lines.stopped,
-        })?;
+        })
+        .map_err(|error| lines.lack_of_room.take().unwrap_or(error))?;
         let checkpoint = spec.trust(&self.suite).height();
         if let Some(fields) = value
             .as_object_mut()

@@ -103,6 +103,8 @@ pub(crate) struct ProgressLines<'a> {
     /// Set to abort the command when the disk is nearly full or standard error is closed. In a pod, nothing else would
     /// end the process after the user disconnects.
     pub(crate) stopped: AtomicBool,
+    /// The error that explains an abort because of a nearly full disk.
+    pub(crate) lack_of_room: Cell<Option<anyhow::Error>>,
 }
 
 impl<'a> ProgressLines<'a> {
@@ -112,6 +114,7 @@ impl<'a> ProgressLines<'a> {
             scratch,
             shown: Cell::new(Instant::now()),
             stopped: AtomicBool::new(false),
+            lack_of_room: Cell::new(None),
         }
     }
 
@@ -124,6 +127,7 @@ impl<'a> ProgressLines<'a> {
         let line = lack.as_ref().map_or_else(|| progress.to_string(), ToString::to_string);
         if writeln!(std::io::stderr(), "group {}: {line}", self.group).is_err() || lack.is_some() {
             self.stopped.store(true, Ordering::Relaxed);
+            self.lack_of_room.set(lack);
         }
     }
 }

@@ -59,6 +59,17 @@ pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -
     Ok(Engines::encrypted(Cipher::new(&*manager.suite, &data_key.key)?))
 }
 
+/// Returns the storage engines for a ledger that is deleted when the command ends. If the node encrypts its disk, they
+/// encrypt with a random key that is never stored, so the node's own key is not needed.
+pub(crate) fn scratch_engines(config: &NodeConfig, suite: &dyn Suite) -> anyhow::Result<Engines> {
+    if !config.encryption.enable {
+        return Ok(Engines::default());
+    }
+    let mut key = [0; 32];
+    getrandom::fill(&mut key).context("make a key for the scratch folder")?;
+    Ok(Engines::encrypted(Cipher::new(suite, &key)?))
+}
+
 /// Provides a running node's storage engines. With encryption enabled, they are available only once the data key is.
 #[derive(Debug)]
 pub struct DiskKey {

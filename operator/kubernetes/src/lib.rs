@@ -37,6 +37,7 @@
 //! These modules apply the plan:
 //!
 //! - `lower` builds the desired objects, using `child`, `names` and `settings`.
+//! - `backup_pod` builds the short-lived pods that connect to backup targets.
 //! - `diff` compares them with the existing objects to derive writes, conflicts and deletions.
 //! - `apply` sends the writes at a limited rate, and creates keys and certificates.
 //! - `events` and `metrics` report the results.
@@ -49,6 +50,7 @@
 
 pub mod admin;
 pub mod apply;
+pub mod backup_pod;
 pub mod cache;
 pub mod child;
 pub mod cli;

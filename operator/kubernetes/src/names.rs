@@ -59,6 +59,8 @@ pub mod label {
     pub const ALTHING_NODE: &str = "althing-node";
     /// The value of the [`NAME`] label on the pods of bridge agents.
     pub const ALTHING_BRIDGE: &str = "althing-bridge";
+    /// The value of the [`NAME`] label on backup pods.
+    pub const ALTHING_BACKUP: &str = "althing-backup";
     /// The value of the [`NAME`] label on the operator's own pods.
     pub const ALTHING_OPERATOR: &str = "althing-operator";
 }
@@ -67,6 +69,10 @@ pub mod label {
 pub mod annotation {
     /// The annotation on a node's pod that records its startup settings as JSON ([`crate::lower::PodProcess`]).
     pub const PROCESS: &str = "althing.dev/process";
+    /// The annotation on a backup pod with the digest of the pod as the operator submitted it.
+    pub const POD_DIGEST: &str = "althing.dev/pod-digest";
+    /// The annotation on the pod of a scheduled verification with the time at which that verification was due.
+    pub const DUE: &str = "althing.dev/due";
     /// The annotation on a node's ConfigMap and StatefulSet that records the image which the node last ran
     /// successfully. The node keeps that image when the operator's default changes, or when the image is removed from
     /// its manifest.
@@ -126,6 +132,10 @@ pub const CONFIG_SUFFIX: &str = "-config";
 pub const DATA_SUFFIX: &str = "-data";
 /// The suffix of the name of a group's genesis ConfigMap.
 pub const GENESIS_SUFFIX: &str = "-genesis";
+/// The name of the ServiceAccount and the NetworkPolicy of a Consortium's backup pods.
+pub const BACKUP_PODS: &str = "althing.backup";
+/// The name of the pod that verifies ledger backups on a schedule.
+pub const VERIFICATION_POD: &str = "althing-verify";
 
 /// Returns the name of the ConfigMap with the signatures of `signer` over public data for other agencies. Returns
 /// `None` unless `signer` is the CA of an agency or of the consortium.
@@ -376,6 +386,21 @@ pub fn pod_selector(node: &NodeName) -> BTreeMap<String, String> {
         (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
         (label::NODE.to_owned(), node.to_string()),
     ])
+}
+
+/// Returns the labels that select the backup pods of a Consortium or Node.
+pub fn backup_pod_selector(owner: &ObjectRef) -> BTreeMap<String, String> {
+    let labels = [
+        (label::NAME, label::ALTHING_BACKUP),
+        (label::KIND, owner.kind()),
+        (label::OWNER, owner.name()),
+    ];
+    labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
+}
+
+/// Returns the name of the NetworkPolicy of a node's backup pods.
+pub fn backup_policy(node: &NodeName) -> String {
+    format!("{node}.backup-pods")
 }
 
 #[cfg(test)]

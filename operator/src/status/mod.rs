@@ -343,6 +343,12 @@ pub struct StatusFacts {
     /// node does not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Timestamp>,
+    /// The time of the last successful verification of a Node's backups in its present target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_verified_time: Option<Timestamp>,
+    /// The schedule on which a Node's backups are verified ([`crate::verification`]).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification: Option<althing_crds::v1alpha1::VerificationStatus>,
     /// The namespace's last restore, which each Consortium records once it is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub completed_restore: Option<CompletedRestore>,

@@ -117,9 +117,9 @@ pub enum Reason {
     BackedUp,
     /// The first backup has not been completed yet.
     BackupPending,
-    /// The last attempt at a backup has failed.
+    /// The last attempt at a backup, or at verifying one, has failed.
     BackupFailed,
-    /// No backup has been completed in time, although none is known to have failed.
+    /// No backup has been completed or verified in time, although none is known to have failed.
     BackupOverdue,
     /// A node lacks a group's ledger, and its last attempt to restore it from a backup has failed.
     RestoreFailed,

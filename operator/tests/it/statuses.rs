@@ -328,6 +328,9 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 revocations: None,
                 certificate_not_after: Some(Timestamp::from_second(until).unwrap()),
                 last_backup_time: Some(Timestamp::from_second(until).unwrap()),
+                last_verified_time: Some(Timestamp::from_second(until).unwrap()),
+                verification: serde_json::from_str(r#"{"targetDigest": "0x", "since": "2027-01-01T00:00:00Z"}"#)
+                    .unwrap(),
                 certificate_signing_request: request.clone(),
                 csr_fingerprint: request,
                 genesis_hash: Some(B256::from(hash)),
@@ -465,6 +468,8 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             previous_image: all.previous_image,
             store: all.store,
             last_backup_time: all.last_backup_time,
+            last_verified_time: all.last_verified_time,
+            verification: all.verification,
             address: all.address,
             certificate: all.certificate,
             attestation: all.attestation,

@@ -5,6 +5,8 @@
 //! overwrites is one that cert-manager has just issued, and that was never used.
 
 mod age;
+pub(crate) mod ledger_pods;
+mod rehearse;
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -32,13 +34,34 @@ use crate::target::{Scope, Target};
 #[command(subcommand_negates_reqs = true, subcommand_precedence_over_arg = true)]
 pub(crate) struct BackupArgs {
     #[command(subcommand)]
-    of_ledgers: Option<althing_cli::backup::Command>,
+    command: Option<BackupCommand>,
     /// The file to write; it must not exist
     #[arg(required = true)]
     file: Option<PathBuf>,
     /// An age or SSH public key to encrypt the backup to; may be given several times
     #[arg(short, long = "recipient", value_name = "KEY", required = true)]
     recipients: Vec<String>,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum BackupCommand {
+    #[command(flatten)]
+    Shared(althing_cli::backup::Command),
+    /// Check that the newest key backup opens and is complete, and that the ledgers restore; nothing is changed
+    Rehearse(rehearse::RehearseArgs),
+    /// Replace the ledgers of suspended nodes with their backups, optionally up to a height
+    Restore(althing_cli::backup::RestoreOptions),
+}
+
+impl BackupCommand {
+    async fn run(&self, target: &Target, format: Format) -> anyhow::Result<bool> {
+        let connect = || ClusterBackend::connect(target, Purpose::Command);
+        match self {
+            Self::Shared(command) => althing_cli::backup::run(&connect().await?, command, format).await,
+            Self::Rehearse(options) => Box::pin(rehearse::run(target, options, format)).await,
+            Self::Restore(options) => althing_cli::backup::restore(&connect().await?, options, format).await,
+        }
+    }
 }
 
 #[derive(Debug, Args)]
@@ -54,13 +77,8 @@ pub(crate) struct RestoreArgs {
 }
 
 pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
-    if let Some(command) = &options.of_ledgers {
-        return althing_cli::backup::run(
-            &ClusterBackend::connect(target, Purpose::Command).await?,
-            command,
-            format,
-        )
-        .await;
+    if let Some(command) = &options.command {
+        return Box::pin(command.run(target, format)).await;
     }
     let file = options.file.as_ref().context("name the file to write")?;
     let store = Store::connect(target).await?;

@@ -47,6 +47,7 @@ mod stores;
 mod tenants;
 mod turns;
 mod upgrades;
+mod verification;
 mod votes;
 mod waiting;
 mod web;
@@ -120,6 +121,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(keys::node_abstains_until_safe_when_ledger_is_lost),
         case!(keys::two_operators_at_once_never_make_a_second_key),
         case!(keys::a_replica_that_takes_over_in_the_middle_makes_no_second_key),
+        case!(verification::backups_are_verified_rehearsed_and_restored_to_a_height),
         case!(votes::a_role_declared_in_a_manifest_is_voted_for_and_carried_out),
         case!(seed_000::seed_000_between_agencies_on_two_clusters_runs_on_files),
         case!(stores::node_moves_into_a_store_and_back_while_blocks_go_on),

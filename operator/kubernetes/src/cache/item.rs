@@ -17,6 +17,7 @@ use kube::core::{DynamicObject, ObjectMeta};
 
 use super::warning::{WarningEvent, WarningKind};
 
+use crate::backup_pod::ObservedBackupPod;
 use crate::child::ChildKind;
 use crate::lower::{AGENT_CONTAINER, CONTAINER, DATA_VOLUME};
 use crate::names;
@@ -34,7 +35,7 @@ pub enum Kind {
     Child(ChildKind),
     /// A Secret, of which only the metadata is watched.
     Secret,
-    /// The pod of a ledger node or of a bridge agent.
+    /// The pod of a ledger node or of a bridge agent, or a backup pod.
     Pod,
     /// A warning event about an operation that failed for an object.
     Warning(WarningKind),
@@ -308,6 +309,8 @@ pub struct ObservedPod {
     pub last_termination: Option<String>,
     /// The scheduler's message, if the pod cannot be scheduled.
     pub unschedulable: Option<String>,
+    /// The origin and result of one of the operator's backup pods.
+    pub backup: Option<ObservedBackupPod>,
 }
 
 /// How long a container must run before the kubelet resets its crash-loop back-off.
@@ -379,6 +382,7 @@ impl ObservedPod {
             image: container.map(|container| container.image.clone()),
             last_termination: container.and_then(last_termination),
             unschedulable: scheduled.map(|scheduled| scheduled.message.unwrap_or_default()),
+            backup: ObservedBackupPod::of(pod),
         }
     }
 

@@ -132,7 +132,7 @@ impl ObjectCache {
         before.map(|(_, version)| version)
     }
 
-    pub(super) fn entry(&self, namespace: &str, kind: Kind, name: &str) -> Option<Arc<Entry>> {
+    pub(crate) fn entry(&self, namespace: &str, kind: Kind, name: &str) -> Option<Arc<Entry>> {
         self.by_namespace()
             .get(namespace)
             .and_then(|objects| objects.get(&(kind, name.to_owned())).cloned())

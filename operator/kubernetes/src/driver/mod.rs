@@ -12,6 +12,7 @@ mod admission;
 mod agents;
 mod backoff;
 mod backoff_key;
+mod backup_pods;
 mod bundles;
 mod claim;
 mod context;
@@ -33,6 +34,7 @@ mod statuses;
 mod stores;
 #[cfg(test)]
 mod testing;
+mod verification;
 mod votes;
 mod writes;
 mod written;

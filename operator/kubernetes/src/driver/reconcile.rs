@@ -190,6 +190,7 @@ impl Reconciliation<'_> {
             self.context.metrics.count_failure(Failure::UnreadableManifest(kind));
         }
         if !snapshot.awaits_first_poll {
+            Box::pin(super::verification::advance(self.context, snapshot, &mut plan.statuses)).await;
             statuses::write(self, snapshot, &plan.statuses).await;
         }
         let poll_rate = poll_rate(snapshot);

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::{KeyToPath, SecretProjection, VolumeProjection};
 use serde_json::{Value, json};
 
 /// Returns the source of a projected volume that delivers the Secret's listed keys.
-pub(super) fn projection(secret: &GivenSecret) -> VolumeProjection {
+pub(crate) fn projection(secret: &GivenSecret) -> VolumeProjection {
     let item = |key: &&str| KeyToPath {
         key: (*key).to_owned(),
         path: match secret.folder {

@@ -20,6 +20,7 @@
 mod accepted;
 mod agent;
 mod attestations;
+mod backup_pods;
 mod budget;
 mod bundles;
 mod certificate;
@@ -28,7 +29,7 @@ mod context;
 mod egress;
 mod facts;
 mod genesis;
-mod given;
+pub(crate) mod given;
 mod group_service;
 mod identity;
 mod network;
@@ -56,8 +57,11 @@ pub use facts::{LiveFacts, Volume};
 pub(crate) use given::is_given;
 pub(crate) use group_service::{GROUP_NAMES_BYTES, group_names};
 pub(crate) use network::admitted_operator;
+pub(crate) use node::disk_size;
+pub(crate) use pod::{CONFIG_FOLDER, DATA_FOLDER, base_container, base_pod, mount};
 pub use pod::{CONTAINER, DATA_VOLUME, default_resources};
 pub use process::PodProcess;
+pub(crate) use store::with_ephemeral_storage;
 
 use crate::cache::{BudgetExceeded, MemoryBudget, NamespaceObjects};
 use crate::child::Child;
@@ -106,6 +110,7 @@ pub fn lower(
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))
         .chain(lowering.agents())
+        .chain(backup_pods::of_consortium(lowering).into_iter().flatten())
         .chain(held);
     let mut children = budget.collect(cached, all)?;
     children.sort_by(|one, other| one.at().cmp(&other.at()));
@@ -125,5 +130,6 @@ fn node_children(node: &NodeContext<'_>) -> Vec<Child> {
     children.extend(node.mounted.iter().map(|mounted| certificate::mounted(node, mounted)));
     children.extend(volume::claim(node));
     children.extend(service::external(node));
+    children.extend(backup_pods::of_node(node));
     children
 }

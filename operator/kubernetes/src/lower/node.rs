@@ -61,8 +61,7 @@ impl<'a> NodeContext<'a> {
 
     /// Returns the disk size that the node's manifest requests, or the default of `10Gi`.
     pub(super) fn disk_size(&self) -> &'a str {
-        let storage = self.spec.storage.as_ref();
-        storage.and_then(|storage| storage.size.as_deref()).unwrap_or("10Gi")
+        disk_size(self.spec)
     }
 
     /// Returns the retention of the node's data volume, which follows `spec.deletionPolicy`.
@@ -72,6 +71,12 @@ impl<'a> NodeContext<'a> {
             DeletionPolicy::Delete => Retention::OwnedAndProtected,
         }
     }
+}
+
+/// Returns the disk size that a Node requests, or the default of `10Gi`.
+pub(crate) fn disk_size(spec: &NodeSpec) -> &str {
+    let storage = spec.storage.as_ref();
+    storage.and_then(|storage| storage.size.as_deref()).unwrap_or("10Gi")
 }
 
 /// Converts a Kubernetes API type to JSON. This cannot fail, because all map keys of these types are strings.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use althing_crds::v1alpha1::{Apart, MemberRole};
+use althing_crds::v1alpha1::{Apart, MemberRole, Template};
 use althing_key_files::PASSPHRASE;
 use althing_operator::plan::Identity;
 use althing_operator::quantity;
@@ -22,6 +22,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use super::node::{NodeContext, json};
 use super::{given, security, store};
 use crate::names::{self, MountedIdentity, label};
+use crate::settings::Settings;
 
 /// The names of a pod's ports.
 pub(super) mod port {
@@ -37,9 +38,9 @@ pub(super) mod port {
 
 /// The mount path of the node's configuration, certificates and keys. It must match
 /// `althing_operator::plan::Folders::in_container`.
-const CONFIG_FOLDER: &str = "/etc/althing";
+pub(crate) const CONFIG_FOLDER: &str = "/etc/althing";
 /// The mount path of the node's data volume.
-const DATA_FOLDER: &str = "/var/lib/althing";
+pub(crate) const DATA_FOLDER: &str = "/var/lib/althing";
 /// The pod's termination grace period, in which the node commits its last block and closes its databases.
 const GRACE_SECONDS: i64 = 60;
 
@@ -57,18 +58,12 @@ const CONFIG_VOLUME: &str = "config";
 pub const DATA_VOLUME: &str = "data";
 
 pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
+    let base = base_pod(&node.builder.template, node.lowering.settings);
     let template = &node.builder.template;
     let account = node.spec.service_account_name.clone();
     PodSpec {
-        node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
-        // The manifest's types have the same JSON form as Kubernetes' own, and only add size limits.
-        tolerations: store::tolerations(node.store(), serde_json::from_value(json(&template.tolerations)).ok()),
-        image_pull_secrets: serde_json::from_value(json(&template.image_pull_secrets)).ok(),
-        priority_class_name: template.priority_class_name.clone(),
+        tolerations: store::tolerations(node.store(), base.tolerations),
         service_account_name: Some(account.unwrap_or_else(|| names::node(&node.process.node))),
-        automount_service_account_token: Some(false),
-        // A namespace with many Services would fill the environment with their addresses.
-        enable_service_links: Some(false),
         termination_grace_period_seconds: Some(GRACE_SECONDS),
         security_context: Some(PodSecurityContext {
             sysctls: has_low_port(node).then(|| {
@@ -86,6 +81,22 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
             .map(|consortium| anti_affinity(consortium.as_str(), &sealer_labels(node), template.sealers_apart)),
         containers: vec![container(node, image)],
         volumes: Some(volumes(node)),
+        ..base
+    }
+}
+
+/// Returns the fields that the pods of nodes share with backup pods.
+pub(crate) fn base_pod(template: &Template, settings: &Settings) -> PodSpec {
+    PodSpec {
+        node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
+        // The manifest's types have the same JSON form as Kubernetes' own, and only add size limits.
+        tolerations: serde_json::from_value(json(&template.tolerations)).ok(),
+        image_pull_secrets: serde_json::from_value(json(&template.image_pull_secrets)).ok(),
+        priority_class_name: template.priority_class_name.clone(),
+        automount_service_account_token: Some(false),
+        // A namespace with many Services would fill the environment with their addresses.
+        enable_service_links: Some(false),
+        security_context: Some(security::context(settings)),
         ..PodSpec::default()
     }
 }
@@ -221,16 +232,7 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
         protocol: Some("TCP".to_owned()),
         ..ContainerPort::default()
     };
-    let mount = |volume: &str, folder: &str, read_only: Option<bool>| VolumeMount {
-        name: volume.to_owned(),
-        mount_path: folder.to_owned(),
-        read_only,
-        ..VolumeMount::default()
-    };
     Container {
-        name: CONTAINER.to_owned(),
-        image: Some(image.to_owned()),
-        image_pull_policy: Some("IfNotPresent".to_owned()),
         args: Some(vec!["-c".to_owned(), format!("{CONFIG_FOLDER}/config.ini")]),
         env: Some(environment(node)),
         ports: Some(vec![
@@ -252,14 +254,34 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
         // Probe often, because the group's lease is held until the node is ready. Ten seconds of failures make it unready. One serving
         // group is enough, so that an outage in another group does not cut off this group's clients.
         readiness_probe: Some(probe("/readyz?group=any", 2, 5)),
-        security_context: Some(restricted()),
-        // A node that refuses to start logs the reason last, which puts it into the pod's status.
-        termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         volume_mounts: Some(vec![
             mount(CONFIG_VOLUME, CONFIG_FOLDER, Some(true)),
             mount(DATA_VOLUME, DATA_FOLDER, None),
         ]),
+        ..base_container(image)
+    }
+}
+
+/// Returns the fields that every container of `althing-node` has.
+pub(crate) fn base_container(image: &str) -> Container {
+    Container {
+        name: CONTAINER.to_owned(),
+        image: Some(image.to_owned()),
+        image_pull_policy: Some("IfNotPresent".to_owned()),
+        security_context: Some(restricted()),
+        // A node that refuses to start logs the reason last, which puts it into the pod's status.
+        termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         ..Container::default()
+    }
+}
+
+/// Returns the mount of `volume` at `folder`.
+pub(crate) fn mount(volume: &str, folder: &str, read_only: Option<bool>) -> VolumeMount {
+    VolumeMount {
+        name: volume.to_owned(),
+        mount_path: folder.to_owned(),
+        read_only,
+        ..VolumeMount::default()
     }
 }
 

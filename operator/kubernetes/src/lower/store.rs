@@ -29,17 +29,22 @@ pub(super) fn disposable_disk(store: Option<&DesiredStore>, size: &str) -> Optio
 
 /// Adds a request for `size` of ephemeral storage to `given` if the node's data volume is an `emptyDir`, which the
 /// scheduler does not count by itself. A request or limit in the manifest takes precedence.
-pub(super) fn resources(
-    store: Option<&DesiredStore>,
-    size: &str,
-    mut given: ResourceRequirements,
-) -> ResourceRequirements {
+pub(super) fn resources(store: Option<&DesiredStore>, size: &str, given: ResourceRequirements) -> ResourceRequirements {
+    if is_stored(store) {
+        with_ephemeral_storage(given, size)
+    } else {
+        given
+    }
+}
+
+/// Adds a request for `size` of ephemeral storage, unless `given` has a request or limit for it.
+pub(crate) fn with_ephemeral_storage(mut given: ResourceRequirements, size: &str) -> ResourceRequirements {
     let is_given = given
         .requests
         .iter()
         .chain(&given.limits)
         .any(|it| it.contains_key(EPHEMERAL_STORAGE));
-    if is_stored(store) && !is_given {
+    if !is_given {
         let requests = given.requests.get_or_insert_default();
         requests.insert(EPHEMERAL_STORAGE.to_owned(), Quantity(size.to_owned()));
     }

@@ -94,6 +94,8 @@ impl From<&NodeStatus> for StatusFacts {
             source: status.source,
             store: status.store,
             last_backup_time: time(status.last_backup_time.as_ref()),
+            last_verified_time: time(status.last_verified_time.as_ref()),
+            verification: status.verification.clone(),
             image: status.image.clone(),
             previous_image: status.previous_image.clone(),
             blocked_by: status.blocked_by.clone(),

@@ -125,6 +125,8 @@ impl From<&StatusFacts> for NodeStatus {
             source: facts.source,
             store: facts.store,
             last_backup_time: facts.last_backup_time.map(Time),
+            last_verified_time: facts.last_verified_time.map(Time),
+            verification: facts.verification.clone(),
             image: facts.image.clone(),
             previous_image: facts.previous_image.clone(),
             blocked_by: facts.blocked_by.clone(),

@@ -10,6 +10,7 @@ use super::StatusContext;
 use crate::controller::node::NodeForm;
 use crate::name::NodeName;
 use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Obstacle, Reason, StatusFacts};
+use crate::verification;
 
 /// The time beyond two intervals after which a backup is overdue. The alert `AlthingBackupOverdue` waits as long.
 const OVERDUE_GRACE_SECONDS: u64 = 15 * 60;
@@ -74,9 +75,13 @@ impl StatusContext<'_> {
             Some(since) => u64::try_from(self.ctx.now.duration_since(since).as_secs()).is_ok_and(|age| age > limit),
             None => previous(Reason::BackupOverdue).is_some(),
         };
+        let interval = crate::controller::backup::verify_interval(self.ctx.manifests, node).ok();
+        let unverified = interval.and_then(|interval| verification::fault(facts, interval, self.ctx.now));
         if is_overdue {
             let text = "a ledger has had no good backup for more than twice spec.backup.every; check that the node runs all its groups and waits for no restart, and whether a full backup takes that long";
             update(ConditionStatus::False, Reason::BackupOverdue, text)
+        } else if let Some((reason, text)) = unverified {
+            update(ConditionStatus::False, reason, &text)
         } else if facts.last_backup_time.is_some() {
             update(
                 ConditionStatus::True,
