@@ -33,7 +33,7 @@ pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case
         "target": {"s3": {"bucket": S3::BUCKET, "endpoint": endpoint}, "credentialsSecretName": "bucket"},
         "recipients": [recipient.trim()],
     });
-    let git = manifests(1).replacen("chainId:", &format!("backup: {backup}, chainId:"), 1);
+    let git = manifests(1).replacen("chainId:", &format!("backup: {backup}\n  chainId:"), 1);
     let mut scene = Scene::from_text(&case, &git, 1, Options::default()).await?;
     let height = scene.ledger.advance(CONVERGED).await?;
     scene.ledger.advance(CONVERGED).await?;
