@@ -73,6 +73,9 @@ pub mod annotation {
     pub const POD_DIGEST: &str = "althing.dev/pod-digest";
     /// The annotation on the pod of a scheduled verification with the time at which that verification was due.
     pub const DUE: &str = "althing.dev/due";
+    /// The annotation on a node's pod that runs under the ServiceAccount of the Consortium's `spec.backup`. It shows that the
+    /// account's label was checked for the Consortium, and not for the Node.
+    pub const INHERITED_ACCOUNT: &str = "althing.dev/inherited-account";
     /// The annotation on a node's ConfigMap and StatefulSet that records the image which the node last ran
     /// successfully. The node keeps that image when the operator's default changes, or when the image is removed from
     /// its manifest.

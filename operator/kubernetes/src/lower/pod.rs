@@ -60,7 +60,7 @@ pub const DATA_VOLUME: &str = "data";
 pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
     let base = base_pod(&node.builder.template, node.lowering.settings);
     let template = &node.builder.template;
-    let account = node.spec.service_account_name.clone();
+    let account = node.account().map(|it| it.name);
     PodSpec {
         tolerations: store::tolerations(node.store(), base.tolerations),
         service_account_name: Some(account.unwrap_or_else(|| names::node(&node.process.node))),
@@ -221,6 +221,8 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     {
         variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
     }
+    let declared = node.builder.template.env.iter();
+    variables.extend(declared.map(|(name, value)| variable(name, value.clone())));
     variables
 }
 
@@ -386,6 +388,7 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     let of_people = node.lowering.desired.secrets.get(name).into_iter().flatten();
     let sources = iter::once(public)
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
+        .chain(node.backup().as_ref().and_then(given::backup_token))
         .chain(of_people.map(given::projection))
         .collect();
     let empty_dir = store::disposable_disk(node.store(), node.disk_size());
