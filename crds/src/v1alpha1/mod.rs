@@ -22,6 +22,7 @@ mod storage;
 mod template;
 mod timestamp;
 mod tolerance;
+mod verification;
 
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
@@ -56,3 +57,4 @@ pub use storage::{NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreC
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
 pub use tolerance::{AgencyPowers, AgencyTolerance, Power};
+pub use verification::{FailedVerification, VerificationStatus};

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 const TOKEN_SECONDS: i64 = 3600;
 
 /// Returns the source of a projected volume that delivers the Secret's listed keys.
-pub(super) fn projection(secret: &GivenSecret) -> VolumeProjection {
+pub(crate) fn projection(secret: &GivenSecret) -> VolumeProjection {
     let item = |key: &&str| KeyToPath {
         key: (*key).to_owned(),
         path: match secret.folder {
