@@ -62,9 +62,6 @@ pub const KEEP_LABEL: &str = "althing.dev/keep";
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
 /// The annotation that, set to `true`, declares that a Group needs no archive node. It resets `status.hadArchiveNode`.
 pub const NO_ARCHIVE_ANNOTATION: &str = "althing.dev/no-archive";
-/// The annotation that declares that a Consortium's keys exist in a backup. In an empty namespace, the operator then
-/// waits for them to be restored instead of generating new keys.
-pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";
 
 /// Returns the CustomResourceDefinitions of all kinds, in the order of `Kind::ALL`.
 pub fn definitions() -> Vec<CustomResourceDefinition> {

@@ -163,6 +163,12 @@ status:
   conditions:
     - {type: Ready, status: "True", message: done}
     - {type: LedgersBackedUp, status: Unknown}`, "Healthy", "done"},
+		{"the keys must be restored", `
+metadata: {generation: 1}
+status:
+  conditions:
+    - {type: Reconciling, status: "True", reason: AwaitingKeyBackup}
+    - {type: KeysBackedUp, status: "False", reason: RestoreRequired, message: run restore}`, "Degraded", "run restore"},
 		{"a restore fails", `
 metadata: {generation: 1}
 status:

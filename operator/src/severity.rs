@@ -18,6 +18,7 @@ impl ConditionType {
     pub const fn when_healthy(self) -> ConditionStatus {
         match self {
             Self::Ready | Self::InSync | Self::CertificatesValid | Self::LedgersBackedUp => ConditionStatus::True,
+            Self::KeysBackedUp => ConditionStatus::True,
             _ => ConditionStatus::False,
         }
     }

@@ -3,10 +3,10 @@
 use althing_cli::doctor::{Finding, Subject, Symptom};
 use althing_cli::metrics::{Sample, named};
 use althing_cli::status::{Answer, Answers, Unreachable};
-use althing_crds::{HAS_BACKUP_ANNOTATION, KEEP_LABEL};
+use althing_crds::KEEP_LABEL;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
-use althing_operator::controller::restore::has_backup;
+use althing_operator::controller::backup;
 use althing_operator::group_id;
 use althing_operator::manifest::status;
 use althing_operator::name::NodeName;
@@ -129,16 +129,21 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
         .collect()
 }
 
-/// Warns if the namespace has a group, but no Consortium declares a backup of the keys.
+/// Warns if the namespace has a group, but no Consortium declares a backup of the keys. If ledgers are backed up, this is a
+/// problem, because their owner expects to survive the loss of the namespace.
 fn keys_unprotected(snapshot: &NamespaceSnapshot, subject: Subject) -> Option<Finding> {
-    (!snapshot.manifests.groups.is_empty() && !has_backup(&snapshot.manifests)).then(|| {
-        let why = format!(
-            "no Consortium is annotated {HAS_BACKUP_ANNOTATION}. If the namespace is lost, its manifests bring back an empty chain \
-             with new keys and the same chain id"
-        );
-        let advice = "run kubectl althing backup, then add the annotation in Git (docs/operations/backup.md)";
-        Finding::warning(subject, Symptom::KeysUnprotected, why, advice)
-    })
+    let manifests = &snapshot.manifests;
+    if manifests.groups.is_empty() || backup::declared(manifests).is_some() {
+        return None;
+    }
+    let why = "no Consortium has spec.backup. If the namespace is lost, its manifests bring back an empty chain with new keys and \
+               the same chain id";
+    let advice = "add spec.backup to the Consortium (docs/operations/backup.md)";
+    let mut nodes = manifests.nodes.keys();
+    if nodes.any(|node| matches!(backup::of_node(manifests, node), Ok(Some(_)))) {
+        return Some(Finding::problem(subject, Symptom::KeysUnprotected, why, advice));
+    }
+    Some(Finding::warning(subject, Symptom::KeysUnprotected, why, advice))
 }
 
 /// Warns if the namespace lacks the label that protects it from deletion. Returns `None` if it has the label, or if the

@@ -235,6 +235,22 @@ pub struct Revocations {
     pub signature: Option<String>,
 }
 
+/// The state of the backups of a namespace's keys and records.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct KeyBackupStatus {
+    /// The image of the pods that transfer the backups.
+    #[schemars(length(max = 1024))]
+    pub image: String,
+    /// The name of the last confirmed backup, in the target's folder `keys/`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub name: Option<String>,
+    /// The time at which that backup was taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<Time>,
+}
+
 /// The observed state of a consortium.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
@@ -243,7 +259,7 @@ pub struct ConsortiumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// The conditions of the consortium. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-    /// RenewalNeeded and Suspended.
+    /// RenewalNeeded, Suspended and KeysBackedUp.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -270,6 +286,9 @@ pub struct ConsortiumStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8), inner(length(max = 40)))]
     pub unknown_agencies: Vec<String>,
+    /// The backups of the namespace's keys and records. Set if `spec.backup` is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_backup: Option<KeyBackupStatus>,
     /// The expiry time of the consortium's root CA certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,

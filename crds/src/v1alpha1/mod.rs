@@ -34,8 +34,8 @@ pub use bridge::{
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{
-    Admission, CompletedRestore, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, ManagedRegistrar,
-    REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
+    Admission, CompletedRestore, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus,
+    ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
 pub use genesis_account::GenesisAccount;
 pub use group::{

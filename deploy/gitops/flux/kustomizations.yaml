@@ -70,6 +70,10 @@ spec:
   # Without these, Flux reports such faults only after its timeout.
   healthCheckExprs:
     - apiVersion: althing.dev/v1alpha1
+      kind: Consortium
+      current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+      failed: status.conditions.exists(c, (c.type == 'Stalled' && c.status == 'True') || (c.type == 'KeysBackedUp' && c.status == 'False'))
+    - apiVersion: althing.dev/v1alpha1
       kind: Group
       current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') && !status.conditions.exists(c, c.type == 'Reconciling' && c.status == 'True')
       failed: >-

@@ -149,6 +149,20 @@ tests:
               summary: "Node trade/node-0 is not backed up"
               description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/operations/alerts.md#althingnotbackedup"
 
+  - name: keys that are not backed up are an alert
+    interval: 1m
+    input_series:
+      - series: althing_object_condition{namespace="trade", kind="Consortium", name="trade", type="KeysBackedUp"}
+        values: 0x40
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: AlthingNotBackedUp
+        exp_alerts:
+          - exp_labels: {namespace: trade, kind: Consortium, name: trade, severity: warning}
+            exp_annotations:
+              summary: "Consortium trade/trade is not backed up"
+              description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/operations/alerts.md#althingnotbackedup"
+
   - name: one missed backup is no alert, and two are
     interval: 1m
     input_series:

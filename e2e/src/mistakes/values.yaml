@@ -100,6 +100,7 @@ values:
     # A suspension restarts pods when it is taken back, so it has a case of its own.
     suspend: {usual: false}
     completedRestore: {usual: r-0badcafe}
+    backup.supersedes: {wrong: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa-0000000001.age}
     "registrar.admit[].agency": {wrong: nobody, others: agency-a}
     "registrar.admit[].csrFingerprint": {wrong: *fingerprint}
     registrar.managed.keys: {wrong: [2, 1]}

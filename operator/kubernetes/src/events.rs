@@ -112,7 +112,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 
 /// The conditions whose changes are published as Events. `Reconciling` is omitted, because it would repeat `Ready` and
 /// `Stalled`.
-const PUBLISHED_CONDITIONS: [ConditionType; 13] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 14] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::Disturbed,
@@ -124,6 +124,7 @@ const PUBLISHED_CONDITIONS: [ConditionType; 13] = [
     ConditionType::VotedOut,
     ConditionType::Forked,
     ConditionType::WellKnownKey,
+    ConditionType::KeysBackedUp,
     ConditionType::Suspended,
     ConditionType::LedgersBackedUp,
 ];
@@ -177,6 +178,7 @@ fn is_abnormal(condition: &Condition) -> bool {
         ConditionType::Ready | ConditionType::CertificatesValid | ConditionType::LedgersBackedUp => {
             condition.status == ConditionStatus::False
         }
+        ConditionType::KeysBackedUp => condition.status == ConditionStatus::False,
         ConditionType::InSync | ConditionType::Reconciling | ConditionType::Suspended => false,
     }
 }

@@ -39,6 +39,7 @@
 //! - `lower` builds the desired objects, using `child`, `names` and `settings`.
 //! - `diff` compares them with the existing objects to derive writes, conflicts and deletions.
 //! - `apply` sends the writes at a limited rate, and creates keys and certificates.
+//! - `key_backup` decides when keys and records are backed up, and encrypts them.
 //! - `events` and `metrics` report the results.
 //!
 //! These modules run the process:

@@ -81,6 +81,8 @@ pub mod annotation {
     pub const STARTED: &str = "althing.dev/started";
     /// The annotation that records an object's own UID. An object with another UID is a copy.
     pub const UID: &str = "althing.dev/uid";
+    /// The annotation on the backup Secret that records the state of the key backups, as JSON.
+    pub const KEY_BACKUP: &str = "althing.dev/key-backup";
     /// The annotation on a node's ConfigMap that records the Node's last accepted spec.
     pub const ACCEPTED: &str = "althing.dev/accepted";
     /// The annotation on a node's PersistentVolumeClaim that records the requested storage class. The claim's spec does
@@ -100,6 +102,8 @@ pub mod annotation {
 pub const KEY_FILE: &str = "key.pem";
 /// The entry that holds the private key in a user-provided Secret of type `kubernetes.io/tls`.
 pub const PROVIDED_KEY_FILE: &str = "tls.key";
+/// The entry of the backup Secret whose hash identifies the namespace's key backups. No pod mounts it.
+pub const ORIGIN_FILE: &str = "origin-secret";
 /// The entry of a certificate Secret that holds the trusted root certificates.
 pub const TRUST_FILE: &str = "ca.crt";
 /// The entry that holds the certificate in each of a node's certificate Secrets: for peers, for the RPC listener and

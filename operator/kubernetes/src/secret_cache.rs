@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_operator::plan::{Identity, KeyState};
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
@@ -226,6 +227,9 @@ fn is_certificate(entry: &Entry) -> bool {
     let Item::Secret(facts) = &entry.item else {
         return false;
     };
+    if entry.name == BACKUP_SECRET {
+        return false;
+    }
     // Later chain keys have their generation after a dot, as in `demo-chain-key.2`.
     let name = entry.name.split_once('.').map_or(entry.name.as_str(), |(name, _)| name);
     facts.labels.contains_key(label::OWNER) && !name.ends_with("-key") && !name.ends_with("-governance")
@@ -274,6 +278,7 @@ mod tests {
         for (name, expected) in [
             ("demo-chain.2", true),
             ("demo-chain-key", false),
+            (BACKUP_SECRET, false),
             ("demo-chain-key.2", false),
         ] {
             let metadata = kube::core::ObjectMeta {

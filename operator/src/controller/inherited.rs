@@ -65,7 +65,7 @@ pub fn suspends_agency(manifests: &NamespaceManifests, agency: &AgencyName) -> b
 
 /// Fails unless `allowed` is empty or has a pattern that matches `image`. A trailing `*` matches any suffix. Images are
 /// restricted because they can read the node's key, which the manifest's author may have no right to read.
-pub(super) fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
+pub fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
     let matches = |pattern: &String| {
         pattern
             .strip_suffix('*')

@@ -6,7 +6,7 @@
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
 
-use super::{Context, Hold, Outcome, edition, restore};
+use super::{Context, Hold, Outcome, edition, key_backup, restore};
 use crate::plan::{Identity, KeyOrder, KeyState, PublicKey};
 use crate::status::Reason;
 
@@ -77,7 +77,9 @@ fn ensure<R: PartialEq>(
             let what = format!("the key of {identity}");
             edition::check_key(&what, key.kind(), identity.kind(), edition)?;
             match (half(key), &evidence.recorded) {
-                (Some(key), recorded) if recorded.as_ref().is_none_or(|recorded| *recorded == key) => Ok(key),
+                (Some(public), recorded) if recorded.as_ref().is_none_or(|recorded| *recorded == public) => {
+                    key_backup::check_key(ctx, identity, key, recorded.is_some()).map(|()| public)
+                }
                 _ => Err(Hold::stalled(
                     Reason::KeyMismatch,
                     format!("the key of {identity} differs from the recorded one; put the first key back"),
@@ -94,9 +96,7 @@ fn ensure<R: PartialEq>(
                 (Some(found), _, _) => Some(found.as_str()),
                 (None, Some(_), _) => Some("its public half is recorded"),
                 (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate is there"),
-                (None, None, _) => {
-                    restore::is_awaited(ctx).then_some("the Consortium is annotated althing.dev/has-backup")
-                }
+                (None, None, _) => None,
             };
             if let Some(found) = found {
                 let text = format!(
@@ -111,6 +111,7 @@ fn ensure<R: PartialEq>(
                 );
                 return Err(Hold::stalled(Reason::KeyMissing, text));
             }
+            key_backup::check_new_key(ctx, identity)?;
             orders.push(KeyOrder {
                 identity: identity.clone(),
                 kind: identity.kind().key(edition?),

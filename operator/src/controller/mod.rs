@@ -19,6 +19,7 @@ pub mod edition;
 pub mod group;
 pub mod inherited;
 pub mod key;
+pub(crate) mod key_backup;
 pub mod node;
 pub mod restore;
 mod settings;

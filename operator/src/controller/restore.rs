@@ -4,47 +4,17 @@
 //! That restore is *open* until a Consortium names the id in
 //! `spec.completedRestore`. Until then, any manifest may describe something that existed before the namespace was lost.
 
-use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_crds::v1alpha1::{CompletedRestore, Consortium, Group};
 use althing_types::{B256, CheckpointFile};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::Context;
-use crate::manifest::NamespaceManifests;
-use crate::plan::Identity;
 
 /// How long after a restore's completion a Group may still belong to the same change of the manifests.
 const APPLY_TIME: SignedDuration = SignedDuration::from_mins(1);
 /// The same, if the Consortium was created with `spec.completedRestore`. The other manifests are then still on their way.
 const FIRST_APPLY_TIME: SignedDuration = SignedDuration::from_hours(1);
-
-/// Returns whether a Consortium is annotated as having a backup of the namespace's keys.
-pub fn has_backup(manifests: &NamespaceManifests) -> bool {
-    let consortiums = manifests.consortiums.values();
-    let mut annotations = consortiums.filter_map(|it| it.metadata.annotations.as_ref());
-    annotations.any(|all| all.get(HAS_BACKUP_ANNOTATION).is_some_and(|value| value != "false"))
-}
-
-/// Returns whether the namespace waits for a backup to be restored: a Consortium is annotated as having a backup, but
-/// the namespace has no CA key. This happens when manifests from Git reach an empty namespace first.
-///
-/// A restore writes the CA keys last, so finding one shows that it has finished. A key supplied by a vault would not
-/// show that. A root CA key therefore counts only if the operator manages it, and an agency's only if its administrator
-/// identity exists too.
-pub(crate) fn is_awaited(ctx: &Context<'_>) -> bool {
-    let is_own = |identity: &Identity| match identity {
-        Identity::AgencyCa(agency) => ctx.identity(&Identity::Admin(agency.clone())).is_some(),
-        Identity::ChainCa(key) => {
-            let consortium = ctx.manifests.consortiums.get(key.consortium());
-            let registrar = consortium.and_then(|it| it.spec.registrar.as_ref());
-            !key.is_provided() && registrar.is_some_and(|it| it.managed.is_some())
-        }
-        _ => false,
-    };
-    let mut identities = ctx.observed.identities.iter();
-    has_backup(ctx.manifests) && !identities.any(|(identity, found)| found.key.public().is_some() && is_own(identity))
-}
 
 /// Formats random bytes as the id of a restore. The prefix keeps YAML from reading it as a number.
 pub fn format_id(random: [u8; 4]) -> String {

@@ -9,7 +9,7 @@ use super::runtimes::NodeRuntimes;
 use crate::controller::agency::Orders;
 use crate::controller::certificate::Certificate;
 use crate::controller::group::GroupFacts;
-use crate::controller::{Context, consortium};
+use crate::controller::{Context, consortium, key_backup};
 use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{Desired, DesiredStore, File, GenesisRecord, Identity, Step};
 
@@ -45,6 +45,21 @@ fn record(group: &GroupFacts) -> GenesisRecord {
 }
 
 impl Outcomes {
+    /// Makes each group wait whose genesis is not backed up. A new genesis is still recorded, so that it can be backed up.
+    pub(super) fn hold_unsaved_groups(&mut self, ctx: &Context<'_>, orders: &mut Orders) {
+        let admits_new = ctx.observed.saved_keys.as_ref().is_some_and(|it| it.admits_new);
+        for outcome in self.groups.values_mut() {
+            if let Ok(group) = &*outcome
+                && let Err(hold) = key_backup::check_genesis(ctx, &group.group.name, &group.genesis)
+            {
+                if group.is_new && admits_new {
+                    orders.kept.push(Step::RecordGenesis(record(group)));
+                }
+                *outcome = Err(hold);
+            }
+        }
+    }
+
     pub(super) fn desired(&self, ctx: &Context<'_>, runtimes: &NodeRuntimes) -> Desired {
         let runtimes = || runtimes.values().flatten();
         Desired {

@@ -71,6 +71,7 @@ impl Outcomes {
         outcomes.refuse_low_peer_limits(ctx);
         outcomes.refuse_oversized_genesis(ctx);
         outcomes.hold_disputed_groups(ctx);
+        outcomes.hold_unsaved_groups(ctx, orders);
         outcomes.bridges = outcomes.plan_bridges(ctx, &mut orders.keys);
         outcomes
     }

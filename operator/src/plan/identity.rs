@@ -104,6 +104,12 @@ impl IdentityKind {
         matches!(self, Self::Sdk | Self::Admin | Self::Channel)
     }
 
+    /// Returns whether a new key of this kind must be backed up before it is used. A listener's key need not be, because
+    /// it is generated again if its certificate is lost too.
+    pub const fn needs_backup(self) -> bool {
+        !self.is_replaceable() && !matches!(self, Self::Listener)
+    }
+
     /// Returns what keys of this kind are used for.
     pub const fn purpose(self) -> KeyPurpose {
         match self {

@@ -40,7 +40,7 @@ pub use identity::{
 };
 pub use observed::{
     KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement, PodProblem,
-    PodProblemKind, ProcessState, Run, SecretFaults,
+    PodProblemKind, ProcessState, Run, SavedKeys, SecretFaults,
 };
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,

@@ -30,6 +30,8 @@ pub struct Observed {
     pub identities: BTreeMap<Identity, ObservedIdentity>,
     /// The recorded canonical genesis documents, verbatim.
     pub genesis: BTreeMap<GroupName, String>,
+    /// What the namespace's key backups contain, or `None` if it declares none.
+    pub saved_keys: Option<SavedKeys>,
     /// The groups that count as deliberately ended once their manifest is deleted. On Kubernetes these are the groups
     /// whose genesis record is annotated as ended; on a single machine, all groups.
     pub ended: BTreeSet<GroupName>,
@@ -122,6 +124,18 @@ pub struct Observed {
     pub received: crate::bundle_gossip::Received,
     /// The most recently written status of each object.
     pub statuses: Vec<ObjectStatus>,
+}
+
+/// The keys and genesis records that are in a confirmed backup.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SavedKeys {
+    /// Whether keys and genesis records may be created. This is false until the target is known to be empty or its
+    /// backup is restored, and while the target has a newer backup.
+    pub admits_new: bool,
+    /// The identities whose present key is backed up.
+    pub keys: BTreeSet<Identity>,
+    /// The groups whose present genesis record is backed up.
+    pub genesis: BTreeSet<GroupName>,
 }
 
 /// The reason why a running node could not start again properly if it were stopped.

@@ -52,6 +52,8 @@ pub enum ConditionType {
     Suspended,
     /// A node's container exits repeatedly, even if it is running at the moment. The condition is absent otherwise.
     CrashLoop,
+    /// The target has a backup of the namespace's present keys and records. Only a Consortium with `spec.backup` has it.
+    KeysBackedUp,
     /// Every ledger of a node has a recent backup, and no last attempt has failed. The condition is absent without
     /// `spec.backup`.
     LedgersBackedUp,
@@ -353,6 +355,9 @@ pub struct StatusFacts {
     /// Node, it is the one last accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
+    /// The state of the key backups that a Consortium declares. The edge fills it in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_backup: Option<althing_crds::v1alpha1::KeyBackupStatus>,
     /// The SHA-256 fingerprint of a Consortium's current chain (root) certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,

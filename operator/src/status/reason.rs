@@ -22,6 +22,12 @@ pub enum Reason {
     InvalidSpec,
     /// A private key that was generated earlier is missing.
     KeyMissing,
+    /// A key or genesis is not created or used until the backup target has been listed, or has a backup of it.
+    AwaitingKeyBackup,
+    /// The last attempt to list or write the key backups has failed.
+    KeyBackupFailed,
+    /// The backup target has keys that the namespace may lack.
+    RestoreRequired,
     /// A key file cannot be parsed as a usable private key.
     KeyUnreadable,
     /// A key does not match its certificate or the recorded public key, or another Node already uses it.
@@ -179,6 +185,9 @@ impl Reason {
             Self::DependencyNotReady => "DependencyNotReady",
             Self::InvalidSpec => "InvalidSpec",
             Self::KeyMissing => "KeyMissing",
+            Self::AwaitingKeyBackup => "AwaitingKeyBackup",
+            Self::KeyBackupFailed => "KeyBackupFailed",
+            Self::RestoreRequired => "RestoreRequired",
             Self::KeyUnreadable => "KeyUnreadable",
             Self::KeyMismatch => "KeyMismatch",
             Self::CertificateInvalid => "CertificateInvalid",

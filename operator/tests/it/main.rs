@@ -20,6 +20,7 @@ mod gate;
 mod groups;
 mod histories;
 mod in_force;
+mod key_backups;
 mod leases;
 mod manifests;
 mod requests;

@@ -1,6 +1,5 @@
 //! A namespace whose keys return from a backup (ADR 0042).
 
-use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_operator::manifest::Manifests;
 use althing_operator::plan::{FileContent, Identity};
 use althing_types::CheckpointFile;
@@ -109,27 +108,4 @@ fn start_at_block_0_applies_to_one_group_and_one_restore_until_a_block_is_known(
     edge.converge(&all, "trade", now());
     edge.observed.reports.clear();
     assert_eq!(seen_height(&mut edge, &decided, 2), Some(1));
-}
-
-#[test]
-fn pair_that_is_issued_before_the_restore_is_not_used() {
-    let (all, lost) = running();
-    let all = changed(&all, "trade", |namespace| {
-        let consortium = namespace.consortiums.values_mut().next().unwrap();
-        consortium.metadata.annotations = Some([(HAS_BACKUP_ANNOTATION.to_owned(), "true".to_owned())].into());
-        let registrar = consortium.spec.registrar.as_mut().unwrap();
-        registrar.managed = None;
-        registrar.secret_name = Some("chain-pair".to_owned());
-    });
-    let mut edge = MemoryEdge::default();
-    let identities = lost.observed.identities.into_iter();
-    edge.observed.identities = identities
-        .filter_map(|(it, pair)| match it {
-            Identity::ChainCa(key) => Some((Identity::provided_chain_ca(key.consortium().clone()), pair)),
-            _ => None,
-        })
-        .collect();
-    let plan = edge.plan(&all, "trade", now());
-    assert!(plan.is_at_rest(), "{:?}", plan.steps);
-    assert!(plan.desired.trust.is_empty() && plan.desired.accepted.is_empty());
 }

@@ -307,6 +307,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 asks: vec![],
                 unknown_agencies: vec![],
                 completed_restore: None,
+                key_backup: None,
                 store: Some(althing_crds::v1alpha1::NodeStoreStatus {
                     engine: None,
                     phase: althing_crds::v1alpha1::StorePhase::MovingOut,

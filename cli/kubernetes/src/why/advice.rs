@@ -62,7 +62,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
-const REASONS: [Reason; 68] = [
+const REASONS: [Reason; 71] = [
     Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,
@@ -77,6 +77,9 @@ const REASONS: [Reason; 68] = [
     Reason::DependencyNotReady,
     Reason::InvalidSpec,
     Reason::KeyMissing,
+    Reason::AwaitingKeyBackup,
+    Reason::KeyBackupFailed,
+    Reason::RestoreRequired,
     Reason::KeyUnreadable,
     Reason::KeyMismatch,
     Reason::CertificateInvalid,
@@ -167,6 +170,15 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::KeyMissing | Reason::KeyMismatch => ("put the Secret with the first key back from a backup", User),
+        Reason::AwaitingKeyBackup => (
+            "wait, unless the Consortium's condition KeysBackedUp is false",
+            Operator,
+        ),
+        Reason::KeyBackupFailed => (
+            "correct the Consortium's spec.backup, its Secret or the target (docs/operations/backup.md)",
+            OperatorWithBackoff,
+        ),
+        Reason::RestoreRequired => ("restore the keys as the message says (docs/operations/backup.md)", User),
         Reason::CertificateInvalid => ("correct the certificate that is named", User),
         Reason::AttestationInvalid | Reason::AttestationMissing => {
             ("take the agency's bundle again, from the agency itself", User)

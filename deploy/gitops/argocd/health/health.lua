@@ -54,6 +54,9 @@ elseif holds("Stalled") then
 elseif holds("Reconciling") and has_fault() then
   health.status = "Degraded"
   health.message = message_of("Reconciling", "it does not work")
+elseif conditions["KeysBackedUp"] ~= nil and conditions["KeysBackedUp"].status == "False" then
+  health.status = "Degraded"
+  health.message = message_of("KeysBackedUp", "its keys are not backed up")
 elseif holds("CrashLoop") then
   health.status = "Degraded"
   health.message = message_of("CrashLoop", "its container keeps crashing")

@@ -159,6 +159,28 @@ impl Writer {
         Ok(CreateOutcome::Created)
     }
 
+    /// Creates an object that lacks the operator's label, and must therefore stay out of the cache.
+    pub async fn create_unwatched(&self, namespace: &str, target: &Target, body: &Value) -> Result<(), WriteError> {
+        let created = self.post(namespace, target, body, PostParams::default()).await?;
+        self.charge(namespace, created.map_or(0, |object| object.bytes()));
+        Ok(())
+    }
+
+    /// Deletes an object that [`Self::create_unwatched`] has created. Succeeds if the object is already gone.
+    pub async fn delete_unwatched(&self, namespace: &str, target: &Target, name: &str) -> Result<(), WriteError> {
+        let what = format!("delete {} {name}", target.resource.kind);
+        let api = self.api(namespace, target);
+        let parameters = DeleteParams::background();
+        match self
+            .send(namespace, &what, &Value::Null, api.delete(name, &parameters))
+            .await?
+        {
+            Ok(_) => Ok(()),
+            Err(kube::Error::Api(status)) if status.is_not_found() => Ok(()),
+            Err(error) => Err(WriteError::of(&what, &error)),
+        }
+    }
+
     /// Creates a pod as a dry run, which stores nothing. An existing pod with the same name is not an error, because
     /// the API server runs admission before it checks the name.
     ///

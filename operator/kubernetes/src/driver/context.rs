@@ -2,8 +2,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use althing_operator::name::NodeName;
+use althing_operator::status::ConditionUpdate;
+use jiff::Timestamp;
 
 use super::admission::DryRuns;
 use super::backoff::Backoff;
@@ -59,6 +62,17 @@ pub struct RetryState {
     pub dry_runs: DryRuns,
     /// The generated objects that admission controllers are known to change.
     pub admitted: Admitted,
+    pub(super) key_backup: Option<KeyBackupFailure>,
+}
+
+/// The last failure of a namespace's key backups. It is reported until an attempt succeeds.
+#[derive(Debug)]
+pub(super) struct KeyBackupFailure {
+    /// The Consortium's generation and the backup Secret's UID at the time.
+    pub(super) attempt: (Option<i64>, Option<String>),
+    pub(super) condition: ConditionUpdate,
+    pub(super) delay: Duration,
+    pub(super) retry_at: Timestamp,
 }
 
 impl RetryStates {
@@ -73,6 +87,7 @@ impl RetryStates {
     pub fn put(&self, namespace: &str, state: RetryState) {
         if !(state.backoff.is_empty()
             && state.incomplete.is_empty()
+            && state.key_backup.is_none()
             && state.dry_runs.is_empty()
             && state.admitted.is_empty())
         {

@@ -7,6 +7,7 @@
 //!
 //! `round` and `replacement` decide, without I/O, what to write and which pods to delete. `backoff` delays retries.
 //! `polling` queries the nodes in the background. `history` notices a copied namespace, and records first blocks.
+//! `key_backups` backs up the keys and records.
 
 mod admission;
 mod agents;
@@ -19,6 +20,7 @@ mod endpoints;
 mod failures;
 mod given;
 mod history;
+mod key_backups;
 mod keys;
 mod pods;
 mod polling;

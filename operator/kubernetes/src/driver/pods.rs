@@ -195,6 +195,7 @@ mod tests {
             dry_runs: DryRuns::passed(&snapshot, &node("node-0")),
             written: Default::default(),
             admitted: Default::default(),
+            key_backup: None,
         };
         replace(&mut reconciliation, &snapshot).await;
         let is_refused = !reconciliation.dry_runs.refusals().is_empty();

@@ -15,7 +15,7 @@ use super::polling::poll_rate;
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
 use super::written::WrittenChildren;
-use super::{endpoints, history, pods, statuses, stores, votes};
+use super::{endpoints, history, key_backups, pods, statuses, stores, votes};
 use crate::apply::WriteError;
 use crate::diff::IncompleteNode;
 use crate::metrics::Failure;
@@ -68,6 +68,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         incomplete,
         dry_runs,
         admitted,
+        key_backup,
     } = context.retry_states.take(namespace);
     let mut reconciliation = Reconciliation {
         context,
@@ -77,6 +78,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         incomplete,
         dry_runs,
         admitted,
+        key_backup,
         written: WrittenChildren::default(),
     };
     let next = match reconciliation.run().await {
@@ -95,6 +97,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         incomplete,
         dry_runs,
         admitted,
+        key_backup,
         ..
     } = reconciliation;
     context.retry_states.put(
@@ -104,6 +107,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
             incomplete,
             dry_runs,
             admitted,
+            key_backup,
         },
     );
     next
@@ -114,8 +118,9 @@ impl Reconciliation<'_> {
         let started = Timestamp::now();
         let mut was_refused = false;
         for _ in 0..ROUNDS_MAX {
-            let Some(snapshot) = self.take_snapshot().await? else {
+            let Some(mut snapshot) = self.take_snapshot().await? else {
                 (self.backoff, self.incomplete, self.dry_runs, self.admitted) = Default::default();
+                self.key_backup = None;
                 return Ok(None);
             };
             // Dry runs come before the writes, which may allow an eviction for a drain.
@@ -154,6 +159,9 @@ impl Reconciliation<'_> {
             endpoints::label(self, &snapshot).await;
             votes::cast(self, &snapshot).await;
             history::annotate(self.context, self.namespace.as_str(), &snapshot).await;
+            if Box::pin(key_backups::advance(self, &mut snapshot)).await {
+                continue;
+            }
             return Ok(Some(self.report(&snapshot).await));
         }
         // Another writer keeps changing these objects. The pause frees the worker for other namespaces.

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use althing_operator::controller::backup::declared;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::ProcessState;
@@ -13,7 +14,7 @@ use jiff::Timestamp;
 use super::admission::DryRuns;
 use super::backoff::Backoff;
 use super::claim::claim;
-use super::context::Context;
+use super::context::{Context, KeyBackupFailure};
 use super::failures::Failures;
 use super::polling::node_endpoints;
 use super::snapshot::{NamespaceSnapshot, ObservedState};
@@ -22,6 +23,7 @@ use super::written::WrittenChildren;
 use crate::apply::WriteError;
 use crate::cache::NamespaceObjects;
 use crate::diff::{Admitted, IncompleteNode};
+use crate::key_backup::contents::saved_keys;
 use crate::lower::LiveFacts;
 use crate::observe::{ObservationInput, agents, collect_manifests, live_children, observe, proven_images};
 use crate::placement::placement;
@@ -43,6 +45,7 @@ pub(super) struct Reconciliation<'a> {
     pub(super) incomplete: BTreeMap<NodeName, IncompleteNode>,
     pub(super) dry_runs: DryRuns,
     pub(super) admitted: Admitted,
+    pub(super) key_backup: Option<KeyBackupFailure>,
     pub(super) written: WrittenChildren,
 }
 
@@ -136,6 +139,7 @@ impl Reconciliation<'_> {
         observed.secret_faults = super::given::secret_faults(&context.writer, objects, manifests).await?;
         observed.account_faults = super::given::account_faults(&context.writer, objects, manifests).await?;
         observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
+        observed.saved_keys = declared(manifests).map(|_| saved_keys(objects, &locations, &observed));
         let live = live_children(objects, &contents);
         let mut facts = LiveFacts::of(&live);
         facts.on_volume = stores::on_volume(objects);

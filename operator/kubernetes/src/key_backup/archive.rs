@@ -3,18 +3,27 @@
 
 use std::collections::BTreeMap;
 
-use crate::names::{self, annotation, label};
-use crate::secrets::{key_locations, private_key};
+use alloy_primitives::{hex, keccak256};
 use althing_operator::controller::restore::presumed_checkpoint;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
+use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_operator::plan::file::is_checkpoint_record;
 use althing_operator::status::ObjectRef;
 use althing_types::genesis::parse_genesis;
+use althing_types::key_backup::KeyBackupId;
 use althing_types::{CheckpointFile, backup, encryption};
 use anyhow::{anyhow, ensure};
+use k8s_openapi::api::core::v1::Secret;
 use serde::{Deserialize, Serialize};
+
+use super::record::Record;
+use crate::names::{self, annotation, label};
+use crate::secrets::{key_locations, private_key};
+
+/// The entries of a user's Secret that hold the key of a node's disk or of its ledger backups.
+pub(crate) const GIVEN_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
 
 /// The annotation by which cert-manager names the Certificate that a Secret or a CertificateRequest belongs to.
 pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
@@ -50,6 +59,13 @@ pub struct Item {
 pub enum Kind {
     ConfigMap,
     Secret,
+}
+
+impl Kind {
+    /// Formats the name of an object of this kind as `Kind/name`.
+    pub(crate) fn title(self, name: &str) -> String {
+        format!("{self:?}/{name}")
+    }
 }
 
 /// The part of a Kubernetes object's metadata that a backup keeps.
@@ -132,18 +148,68 @@ impl Item {
 
     /// Returns the object's kind and name, formatted as `Kind/name`.
     pub fn title(&self) -> String {
-        format!("{:?}/{}", self.kind, self.metadata.name)
+        self.kind.title(&self.metadata.name)
     }
 
     /// Returns whether the `live` object in the cluster holds a different irreplaceable key or genesis than this
     /// backed-up object. Certificates, signatures and client keys never conflict, because they change over time and the
     /// live ones are newer.
     pub fn conflicts_with(&self, live: &Self) -> bool {
-        let mut fixed = [names::KEY_FILE, names::PROVIDED_KEY_FILE, names::GENESIS_FILE].into_iter();
+        let mut fixed = [
+            names::KEY_FILE,
+            names::PROVIDED_KEY_FILE,
+            names::GENESIS_FILE,
+            names::ORIGIN_FILE,
+        ]
+        .into_iter();
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
 
-    fn is_irreplaceable(&self) -> bool {
+    /// Converts a Secret that was read from the API server.
+    pub(crate) fn of_secret(secret: &Secret) -> anyhow::Result<Self> {
+        // Discard the parser's error message, because it could quote a private key.
+        let item = serde_json::to_value(secret).and_then(serde_json::from_value);
+        item.map_err(|_| anyhow!("the API server has returned a malformed Secret"))
+    }
+
+    /// Returns whether this is the Secret that the operator generates for `Consortium.spec.backup`.
+    pub fn is_backup_secret(&self) -> bool {
+        self.kind == Kind::Secret && self.metadata.name == BACKUP_SECRET
+    }
+
+    /// Returns the [`KeyBackupId::origin`] that follows from the backup Secret.
+    pub(crate) fn origin(&self) -> Option<String> {
+        let hash = hex::encode(keccak256(self.data.get(names::ORIGIN_FILE)?));
+        Some(format!("{hash:.32}"))
+    }
+
+    /// Returns whether the object holds signed public data, which agencies exchange through their nodes.
+    pub(super) fn is_gossip(&self) -> bool {
+        self.data.contains_key(names::BUNDLE_FILE) || self.data.contains_key(names::ATTESTATIONS_FILE)
+    }
+
+    /// Returns the entries and annotations whose change needs a new backup. A checkpoint counts only by its existence,
+    /// because it moves with the chain.
+    pub(super) fn significant_data(&self) -> [BTreeMap<String, String>; 2] {
+        let mut item = self.clone();
+        item.keep_only_membership();
+        if self.is_given() {
+            item.data.retain(|file, _| GIVEN_KEY_FILES.contains(&file.as_str()));
+        }
+        item.data.retain(|file, text| {
+            if file.ends_with(".checkpoint") {
+                text.clear();
+                return true;
+            }
+            !is_checkpoint_record(file)
+        });
+        let ignored = [annotation::UID, annotation::ALLOW_DELETE];
+        let mut annotations = item.metadata.annotations;
+        annotations.retain(|key, _| key.starts_with(althing_crds::GROUP) && !ignored.contains(&key.as_str()));
+        [item.data, annotations]
+    }
+
+    pub(super) fn is_irreplaceable(&self) -> bool {
         self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::PROVIDED_KEY_FILE)
     }
 
@@ -196,7 +262,7 @@ impl Item {
     /// Returns whether the object belongs in a backup. This is true of the operator's Secrets, its ConfigMaps with a
     /// genesis, signed agency data, a recorded spec or a node's configuration, and Secrets that users have provided for
     /// nodes. Other ConfigMaps can be regenerated from the manifests.
-    fn is_kept(&self) -> bool {
+    pub(crate) fn is_kept(&self) -> bool {
         let is_record = [
             names::GENESIS_FILE,
             names::ATTESTATIONS_FILE,
@@ -212,15 +278,15 @@ impl Item {
         is_plain && (self.is_given() || is_own)
     }
 
-    /// Returns whether the object is a Secret that a user has provided for a node's ledger backups or disk encryption.
+    /// Returns whether the object is a user's Secret with the key of a node's ledger backups or disk. A Secret that has only
+    /// credentials is not, because they rotate.
     ///
     /// The label alone does not tell. A database's operator puts it on all its Secrets, including its private keys, and
     /// creates them anew in a restored namespace, where they would conflict with the backup.
-    fn is_given(&self) -> bool {
-        let mut files = backup::SECRET_FILES.iter().chain(encryption::FILES);
+    pub(super) fn is_given(&self) -> bool {
         self.kind == Kind::Secret
             && self.metadata.labels.contains_key(label::SECRET_OF)
-            && files.any(|file| *file != backup::CA_FILE && self.data.contains_key(*file))
+            && GIVEN_KEY_FILES.iter().any(|file| self.data.contains_key(*file))
     }
 }
 
@@ -228,11 +294,9 @@ impl Archive {
     /// Builds a backup from a namespace's Secrets and ConfigMaps. Also returns a warning for each damaged Secret that
     /// is left out. Fails if a key that should exist is missing, or if an irreplaceable key is unreadable.
     ///
-    /// The objects are sorted in restore order, with the keys of certificate authorities last, so that a running
-    /// operator never has a reason to generate a key in the middle of a restore.
+    /// The objects are sorted in restore order, with the backup Secret last, because its presence ends the operator's wait.
     pub fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<(Self, Vec<String>)> {
         items.retain(Item::is_kept);
-        let mut ranks = BTreeMap::new();
         let mut warnings = Vec::new();
         for (identity, location) in key_locations(manifests) {
             let is_it = |item: &Item| item.kind == Kind::Secret && item.metadata.name == location.secret;
@@ -262,15 +326,8 @@ impl Archive {
                  says what it waits for",
                 location.secret
             );
-            let rank = match identity {
-                Identity::ChainCa(_) | Identity::AgencyCa(_) => 2_u8,
-                // It ends the operator's wait if an issuer supplies the agency's key.
-                Identity::Admin(_) => 1,
-                _ => 0,
-            };
-            ranks.insert(location.secret, rank);
         }
-        items.sort_by_key(|item| (item.kind, ranks.get(&item.metadata.name).copied()));
+        items.sort_by_key(|item| (item.kind, item.is_backup_secret()));
         for item in &mut items {
             item.metadata.annotations.remove(annotation::ALLOW_DELETE);
             item.keep_only_membership();
@@ -281,6 +338,26 @@ impl Archive {
             items,
         };
         Ok((archive, warnings))
+    }
+
+    /// Stores `record` on the backup Secret inside this backup.
+    pub(crate) fn set_record(&mut self, record: &Record) {
+        if let Some(secret) = self.items.iter_mut().find(|it| it.is_backup_secret()) {
+            secret
+                .metadata
+                .annotations
+                .insert(annotation::KEY_BACKUP.to_owned(), record.to_text());
+        }
+    }
+
+    /// Returns the origin and the number that are recorded inside this backup, or `None` if it is of a namespace without
+    /// `spec.backup`.
+    pub fn id(&self) -> Option<KeyBackupId> {
+        let secret = self.items.iter().find(|it| it.is_backup_secret())?;
+        Some(KeyBackupId {
+            origin: secret.origin()?,
+            number: Record::read(&secret.metadata.annotations).last?.number,
+        })
     }
 
     /// Returns whether this backup appears to be of another namespace: `live` contains Secrets with irreplaceable keys,
@@ -387,6 +464,7 @@ mod tests {
             item("Secret", "given", label::SECRET_OF, "key"),
             item("Secret", "database", label::SECRET_OF, "uri"),
             item("Secret", "database-server", label::SECRET_OF, "tls.key"),
+            item("Secret", "credentials", label::SECRET_OF, "access-key-id"),
             item("Secret", "other", "app", "key"),
             item("ConfigMap", "map", label::SECRET_OF, "key"),
         ];
@@ -446,6 +524,29 @@ mod tests {
         let metadata = json!({"name": name, "labels": {label::KIND: "Consortium", label::OWNER: "trade"}});
         serde_json::from_value(json!({"apiVersion": "v1", "kind": kind, "metadata": metadata, "data": {file: ""}}))
             .unwrap()
+    }
+
+    #[test]
+    fn backup_secret_is_restored_last_and_identifies_the_backup() {
+        let manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        let items = vec![
+            owned("Secret", BACKUP_SECRET, names::ORIGIN_FILE),
+            owned("Secret", "z-key", names::KEY_FILE),
+        ];
+        let (mut archive, _) = Archive::of(&manifests, items).unwrap();
+        assert_eq!(archive.id(), None);
+        archive.set_record(&Record::default().inside(&super::super::record::Backup {
+            number: 7,
+            time: jiff::Timestamp::UNIX_EPOCH,
+            contents: Default::default(),
+        }));
+        let mut read = Archive::parse(&serde_json::to_vec(&archive).unwrap()).unwrap();
+        let id = read.id().unwrap();
+        assert_eq!(KeyBackupId::parse(&id.file_name()).unwrap().number, 7);
+        read.items[1]
+            .data
+            .insert(names::ORIGIN_FILE.to_owned(), "forged".to_owned());
+        assert_ne!(read.id().unwrap().origin, id.origin);
     }
 
     #[test]

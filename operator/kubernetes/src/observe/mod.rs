@@ -43,6 +43,8 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let (files, checkpoints) = files::files(input);
     Observed {
         identities: identities(input),
+        // The driver fills this in if the namespace declares backups.
+        saved_keys: None,
         files,
         checkpoints,
         data: data(input.objects),

@@ -27,7 +27,7 @@ pub struct Orders {
     pub keys: Vec<KeyOrder>,
     pub requests: Vec<RequestOrder>,
     pub certificates: Vec<CertificateOrder>,
-    /// Steps that store certificates which were issued outside this namespace.
+    /// Steps that store certificates which were issued outside this namespace, or a genesis that awaits its backup.
     pub kept: Vec<Step>,
     pub attestations: Vec<AttestationOrder>,
 }

@@ -12,7 +12,7 @@ use super::rollover::{dependants, is_among, rollover};
 use super::{ManagedKeys, ValidatedConsortium};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::key::{self, KeyEvidence};
-use crate::controller::{Context, Hold, Outcome, edition, restore};
+use crate::controller::{Context, Hold, Outcome, edition, key_backup};
 use crate::manifest::read_spec;
 use crate::name::ChainKeyName;
 use crate::pki::{Profile, Role, inspect};
@@ -71,7 +71,9 @@ pub fn plan(
         None => former(ctx, &consortium),
     };
     if let Some(hold) = &held {
-        if own.is_empty() && (former.is_empty() || !is_fault_of_secret(ctx, &consortium, hold)) {
+        let awaits_backup = matches!(hold, Hold::Pending(it) if it.reason == Reason::AwaitingKeyBackup);
+        let keeps_former = awaits_backup || is_fault_of_secret(ctx, &consortium, hold);
+        if own.is_empty() && (former.is_empty() || !keeps_former || key_backup::awaits_restore(ctx)) {
             return Err(hold.clone());
         }
         // The last issuer stays, so that a faulty Secret does not start a rollover back to a managed key.
@@ -303,17 +305,6 @@ fn provided(
     identity: &Identity,
     secret_name: &str,
 ) -> Outcome<Certificate> {
-    // An issuer may have filled the Secret anew, and a restore replaces only a pair that was never used. A registrar
-    // without agencies of its own has no other key, so its accepted spec shows that the namespace is not empty.
-    let object = ObjectRef::Consortium(consortium.name.clone());
-    let has_agency = ctx.manifests.agencies.values().any(|it| it.spec.external.is_none());
-    if restore::is_awaited(ctx) && (has_agency || !ctx.observed.accepted.contains_key(&object)) {
-        let text = format!(
-            "Secret {secret_name} is not used before the keys are restored, because the Consortium is annotated \
-             althing.dev/has-backup; run kubectl althing restore"
-        );
-        return Err(Hold::stalled(Reason::KeyMissing, text));
-    }
     let observed = ctx.identity(identity);
     if let Some(KeyState::Unreadable(why)) = observed.map(|observed| &observed.key) {
         return Err(Hold::stalled(
@@ -340,6 +331,10 @@ fn provided(
         return Err(Hold::stalled(Reason::CertificateExpired, text));
     }
     if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
+        let status = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
+        let issuing = status.and_then(|it| Certificate::read(it.certificate.as_deref()?).ok());
+        let mut published = issuing.into_iter().chain(handed_out(ctx, consortium));
+        key_backup::check_key(ctx, identity, key, published.any(|it| it.facts.key() == Some(*key)))?;
         Ok(certificate.with_issuers_from(pem))
     } else {
         Err(Hold::stalled(

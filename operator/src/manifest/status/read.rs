@@ -26,6 +26,7 @@ impl From<&ConsortiumStatus> for StatusFacts {
             revocations: status.revocations.clone(),
             unknown_agencies: status.unknown_agencies.clone(),
             completed_restore: status.completed_restore.clone(),
+            key_backup: status.key_backup.clone(),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             ..Self::default()
         }

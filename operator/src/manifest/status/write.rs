@@ -47,6 +47,7 @@ impl From<&StatusFacts> for ConsortiumStatus {
             revocations: facts.revocations.clone(),
             unknown_agencies: facts.unknown_agencies.clone(),
             completed_restore: facts.completed_restore.clone(),
+            key_backup: facts.key_backup.clone(),
             trusted: facts
                 .trusted
                 .iter()

@@ -1,0 +1,248 @@
+//! Decides the next action for the key backups of a namespace.
+
+use std::collections::BTreeSet;
+
+use alloy_primitives::B256;
+use jiff::{SignedDuration, Timestamp};
+
+use super::record::{Contents, Record, Upload};
+
+/// The time after which the target is listed again, to notice that the last backup has expired or was deleted.
+const RECHECK_AFTER: SignedDuration = SignedDuration::from_hours(24);
+/// The minimum age of the last backup before a change of signed public data alone causes another one.
+const GOSSIP_PAUSE: SignedDuration = SignedDuration::from_mins(10);
+
+/// The present state of a namespace, as far as it concerns key backups.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Situation {
+    /// The UID of the backup Secret, if that exists.
+    pub uid: Option<String>,
+    /// What a backup would contain now.
+    pub contents: Contents,
+    /// The irreplaceable objects that the manifests need, by `Kind/name`.
+    pub needed: BTreeSet<String>,
+    /// Those of them that may hold the wrong key, according to their owner's status.
+    pub suspect: BTreeSet<String>,
+    /// The hash of `spec.backup.target`.
+    pub target: B256,
+    /// The value of `spec.backup.supersedes`.
+    pub supersedes: Option<String>,
+    /// The id of the namespace's restore while that is open.
+    pub open_restore: Option<String>,
+    /// The id of the namespace's restore once that is complete.
+    pub completed_restore: Option<String>,
+    pub now: Timestamp,
+}
+
+/// The next action for the key backups of a namespace.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Action {
+    /// The target has everything.
+    Rest,
+    /// List the target.
+    List,
+    /// Bind the record to the new or restored backup Secret.
+    Adopt,
+    /// Encrypt a backup with this number.
+    Prepare(u32),
+    /// Send the encrypted backup to the target.
+    Put(Upload),
+    /// Wait until these objects of the last backup are restored.
+    AwaitObjects(Vec<String>),
+    /// Wait for a decision about the target's newer backup, which has this number.
+    AwaitDecision(u32),
+    /// Wait until the restore with this id is complete.
+    AwaitCompletion(String),
+}
+
+/// Returns the next action. After the record has changed, the caller must ask again.
+pub(crate) fn decide(record: &Record, situation: &Situation) -> Action {
+    let Some(uid) = &situation.uid else {
+        return Action::List;
+    };
+    let is_adopted = *uid == record.uid;
+    let lost = lost(record, situation, is_adopted);
+    if !lost.is_empty() {
+        return Action::AwaitObjects(lost);
+    }
+    if !is_adopted {
+        return Action::Adopt;
+    }
+    // The absolute value keeps a time in the future from postponing anything for ever.
+    let age = |time| situation.now.duration_since(time).abs();
+    let is_just_restored = situation.completed_restore.is_some() && situation.completed_restore != record.restore;
+    let newest = match &record.listing {
+        Some(it) if it.target == situation.target && age(it.time) < RECHECK_AFTER && !is_just_restored => it.newest,
+        _ => return Action::List,
+    };
+    let is_superseded = situation.supersedes == Some(record.file_name(newest));
+    if let Some(upload) = &record.upload
+        && (upload.backup.number > newest || !is_superseded)
+    {
+        return Action::Put(upload.clone());
+    }
+    if record.is_behind() && !is_superseded {
+        return Action::AwaitDecision(newest);
+    }
+    let is_current = record.last.as_ref().is_some_and(|last| {
+        last.number == newest
+            && last.contents.digest == situation.contents.digest
+            && (last.contents.gossip == situation.contents.gossip || age(last.time) < GOSSIP_PAUSE)
+    });
+    let written = record.last.as_ref().map_or(0, |it| it.number);
+    match (&situation.open_restore, written.max(newest).checked_add(1)) {
+        _ if is_current => Action::Rest,
+        // A restore of the newest backup counts as complete, so an incomplete namespace must not write one.
+        (Some(id), _) => Action::AwaitCompletion(id.clone()),
+        (None, Some(number)) => Action::Prepare(number),
+        (None, None) => Action::AwaitDecision(newest),
+    }
+}
+
+/// Returns the objects of the last backup that another backup would lose. An object that no manifest needs was deleted on
+/// purpose, unless the namespace is still being restored.
+fn lost(record: &Record, situation: &Situation, is_adopted: bool) -> Vec<String> {
+    let saved = record.saved().iter();
+    let lost = saved.filter(|(title, fingerprint)| match situation.contents.keys.get(*title) {
+        None => !is_adopted || situation.needed.contains(*title),
+        Some(present) => present != *fingerprint && situation.suspect.contains(*title),
+    });
+    lost.map(|(title, _)| title.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::record::{Backup, Listing};
+    use super::*;
+
+    const KEY: &str = "Secret/node-0-key";
+
+    fn listing(situation: &Situation, newest: u32) -> Listing {
+        Listing {
+            target: situation.target,
+            time: situation.now,
+            newest,
+        }
+    }
+
+    fn list(record: &mut Record, situation: &Situation, newest: u32) {
+        assert_eq!(decide(record, situation), Action::List);
+        record.note_listing(listing(situation, newest), situation.completed_restore.as_deref());
+    }
+
+    fn prepare(record: &mut Record, situation: &Situation, number: u32) -> Upload {
+        assert_eq!(decide(record, situation), Action::Prepare(number));
+        let upload = Upload {
+            backup: Backup {
+                number,
+                time: situation.now,
+                contents: situation.contents.clone(),
+            },
+            hash: B256::ZERO,
+            parts: 1,
+        };
+        record.upload = Some(upload.clone());
+        assert_eq!(decide(record, situation), Action::Put(upload.clone()));
+        upload
+    }
+
+    fn write(record: &mut Record, situation: &Situation, number: u32) {
+        prepare(record, situation, number);
+        record.confirm(listing(situation, number));
+        assert_eq!(decide(record, situation), Action::Rest);
+    }
+
+    /// Returns a namespace with one key, which is in backup 1.
+    fn backed_up() -> (Record, Situation) {
+        let mut record = Record::default();
+        let mut situation = Situation::default();
+        list(&mut record, &situation, 0);
+        situation.uid = Some("first".to_owned());
+        assert_eq!(decide(&record, &situation), Action::Adopt);
+        record.adopt("first", "origin".to_owned());
+        situation.contents.keys.insert(KEY.to_owned(), "a".to_owned());
+        write(&mut record, &situation, 1);
+        (record, situation)
+    }
+
+    #[test]
+    fn backup_follows_a_change_at_once_but_gossip_after_a_pause() {
+        let (mut record, mut situation) = backed_up();
+        situation.contents.digest = B256::repeat_byte(1);
+        write(&mut record, &situation, 2);
+        situation.contents.gossip = B256::repeat_byte(1);
+        assert_eq!(decide(&record, &situation), Action::Rest);
+        situation.now += GOSSIP_PAUSE;
+        write(&mut record, &situation, 3);
+    }
+
+    #[test]
+    fn backup_is_written_again_if_the_target_lacks_it() {
+        let (mut record, mut situation) = backed_up();
+        situation.now += RECHECK_AFTER;
+        list(&mut record, &situation, 1);
+        assert_eq!(decide(&record, &situation), Action::Rest);
+        situation.now += RECHECK_AFTER;
+        list(&mut record, &situation, 0);
+        write(&mut record, &situation, 2);
+        situation.target = B256::repeat_byte(1);
+        list(&mut record, &situation, 0);
+        write(&mut record, &situation, 3);
+    }
+
+    #[test]
+    fn failed_upload_keeps_its_bytes_only_if_its_number_is_taken() {
+        let (mut record, mut situation) = backed_up();
+        situation.contents.digest = B256::repeat_byte(1);
+        prepare(&mut record, &situation, 2);
+        record.listing = None;
+        list(&mut record, &situation, 1);
+        let upload = prepare(&mut record, &situation, 2);
+        record.listing = None;
+        list(&mut record, &situation, 2);
+        assert_eq!(decide(&record, &situation), Action::Put(upload));
+        situation.supersedes = Some(record.file_name(2));
+        write(&mut record, &situation, 3);
+    }
+
+    #[test]
+    fn needed_key_that_is_missing_or_wrong_prevents_a_backup() {
+        let (record, mut situation) = backed_up();
+        let waits = Action::AwaitObjects(vec![KEY.to_owned()]);
+        situation.contents = Contents::default();
+        situation.contents.digest = B256::repeat_byte(1);
+        assert_eq!(decide(&record, &situation), Action::Prepare(2));
+        situation.needed.insert(KEY.to_owned());
+        assert_eq!(decide(&record, &situation), waits);
+        situation.contents.keys.insert(KEY.to_owned(), "b".to_owned());
+        assert_eq!(decide(&record, &situation), Action::Prepare(2));
+        situation.suspect.insert(KEY.to_owned());
+        assert_eq!(decide(&record, &situation), waits);
+    }
+
+    #[test]
+    fn copy_waits_for_all_its_keys_and_supersedes_newer_backups_only_once_it_is_completed() {
+        let (mut record, mut situation) = backed_up();
+        situation.uid = Some("copy".to_owned());
+        situation.open_restore = Some("r-1".to_owned());
+        let keys = std::mem::take(&mut situation.contents.keys);
+        assert_eq!(decide(&record, &situation), Action::AwaitObjects(vec![KEY.to_owned()]));
+        situation.contents.keys = keys;
+        assert_eq!(decide(&record, &situation), Action::Adopt);
+        record.adopt("copy", "origin".to_owned());
+        list(&mut record, &situation, 0);
+        assert_eq!(decide(&record, &situation), Action::AwaitCompletion("r-1".to_owned()));
+        situation.now += RECHECK_AFTER;
+        list(&mut record, &situation, 5);
+        assert_eq!(decide(&record, &situation), Action::AwaitDecision(5));
+        situation.completed_restore = situation.open_restore.take();
+        list(&mut record, &situation, 5);
+        write(&mut record, &situation, 6);
+
+        // Decisions that are left in Git do not apply to a later conflict.
+        situation.supersedes = Some(record.file_name(5));
+        situation.now += RECHECK_AFTER;
+        list(&mut record, &situation, 7);
+        assert_eq!(decide(&record, &situation), Action::AwaitDecision(7));
+    }
+}

@@ -1,0 +1,101 @@
+//! Holds back keys and genesis documents that are not backed up, in a namespace with `Consortium.spec.backup` (ADR 0042).
+//!
+//! The edge writes the backups, and reports what they contain in [`SavedKeys`]. Whatever is in use already is never held
+//! back, so a target that is down delays only what is new.
+
+use super::certificate::Certificate;
+use super::group::inventory;
+use super::{Context, Hold, Outcome};
+use crate::genesis::GenesisDocument;
+use crate::name::GroupName;
+use crate::plan::{Identity, PublicKey, SavedKeys};
+use crate::status::{ObjectRef, Reason};
+
+/// Fails unless the missing key of `identity` may be generated now.
+pub(super) fn check_new_key(ctx: &Context<'_>, identity: &Identity) -> Outcome<()> {
+    let is_allowed = |saved: &SavedKeys| saved.admits_new || (!identity.kind().needs_backup() && is_in_use(ctx));
+    if ctx.observed.saved_keys.as_ref().is_none_or(is_allowed) {
+        return Ok(());
+    }
+    Err(hold(&format!(
+        "the key of {identity} is not generated while a backup may have it"
+    )))
+}
+
+/// Fails unless `key` may be used. `is_published` says whether others know it already, as from a status.
+pub(super) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey, is_published: bool) -> Outcome<()> {
+    let Some(saved) = &ctx.observed.saved_keys else {
+        return Ok(());
+    };
+    if awaits_restore(ctx) {
+        return Err(hold(&format!(
+            "the key of {identity} is not used while a restore may be due"
+        )));
+    }
+    // A provided chain key arrives with its certificate. All other certificates show that the operator has used the key.
+    let is_provided = matches!(identity, Identity::ChainCa(name) if name.is_provided());
+    let is_certified = || {
+        let found = ctx.identity(identity);
+        let certificate = found.and_then(|it| Certificate::read(it.certificate.as_deref()?).ok());
+        !is_provided && certificate.is_some_and(|it| it.facts.key() == Some(*key))
+    };
+    if !identity.kind().needs_backup() || saved.keys.contains(identity) || is_published || is_certified() {
+        return Ok(());
+    }
+    Err(hold(&format!(
+        "the new key of {identity} is not used before it is backed up"
+    )))
+}
+
+/// Fails unless the group's genesis may be signed, published and given to nodes.
+pub(crate) fn check_genesis(ctx: &Context<'_>, name: &GroupName, document: &GenesisDocument) -> Outcome<()> {
+    let Some(saved) = &ctx.observed.saved_keys else {
+        return Ok(());
+    };
+    let status = ctx.facts(&ObjectRef::Group(name.clone()));
+    let is_published = status.is_some_and(|it| it.genesis_hash == Some(document.hash));
+    let is_run = || {
+        let mut nodes = ctx.observed.processes.keys();
+        ctx.observed.genesis.contains_key(name)
+            && nodes.any(|node| inventory::groups_run(ctx, node).contains(&document.genesis.group_id))
+    };
+    if saved.genesis.contains(name) || is_published || is_run() {
+        return Ok(());
+    }
+    Err(hold("the genesis is not used before it is backed up"))
+}
+
+/// Returns whether the namespace has run a node or published a key of its own. A restore brings back neither processes
+/// nor statuses, so this tells a namespace that has just declared its backups from one that is half restored.
+fn is_in_use(ctx: &Context<'_>) -> bool {
+    let manifests = ctx.manifests;
+    let mut statuses = ctx.observed.statuses.iter();
+    !ctx.observed.processes.is_empty()
+        || statuses.any(|status| match &status.object {
+            ObjectRef::Consortium(name) => {
+                let is_registrar = manifests
+                    .consortiums
+                    .get(name)
+                    .is_some_and(|it| it.spec.registrar.is_some());
+                is_registrar && status.facts.certificate.is_some()
+            }
+            ObjectRef::Agency(name) => {
+                let is_own = manifests
+                    .agencies
+                    .get(name)
+                    .is_some_and(|it| it.spec.external.is_none());
+                is_own && status.facts.governance_account.is_some()
+            }
+            _ => false,
+        })
+}
+
+/// Returns whether nothing may be used yet, because the namespace may be about to be restored.
+pub(super) fn awaits_restore(ctx: &Context<'_>) -> bool {
+    ctx.observed.saved_keys.as_ref().is_some_and(|it| !it.admits_new) && !is_in_use(ctx)
+}
+
+fn hold(what: &str) -> Hold {
+    let text = format!("{what}; see the Consortium's condition KeysBackedUp");
+    Hold::pending(Reason::AwaitingKeyBackup, text)
+}
