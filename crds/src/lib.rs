@@ -63,9 +63,6 @@ pub const KEEP_LABEL: &str = "althing.dev/keep";
 
 /// The annotation that allows the deletion of an irreplaceable object of one of Kubernetes' own kinds.
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
-/// The annotation that declares that a Consortium's keys exist in a backup. In an empty namespace, the operator then
-/// waits for them to be restored instead of generating new keys.
-pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";
 
 /// Returns the CustomResourceDefinitions of all kinds, in the order of `Kind::ALL`.
 pub fn definitions() -> Vec<CustomResourceDefinition> {

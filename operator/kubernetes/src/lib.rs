@@ -40,6 +40,7 @@
 //! - `backup_pod` builds the short-lived pods that connect to backup targets.
 //! - `diff` compares them with the existing objects to derive writes, conflicts and deletions.
 //! - `apply` sends the writes at a limited rate, and creates keys and certificates.
+//! - `key_backup` decides when keys and records are backed up, and encrypts them.
 //! - `events` and `metrics` report the results.
 //!
 //! These modules run the process:

@@ -21,6 +21,7 @@ mod groups;
 mod histories;
 mod in_force;
 mod inherited_backups;
+mod key_backups;
 mod leases;
 mod manifests;
 mod requests;
