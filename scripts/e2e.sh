@@ -136,7 +136,7 @@ for kind in "${kinds[@]}"; do
     step 'build' cargo build --workspace --bins
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks
-    [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres seaweedfs browser npm bridge
+    [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres seaweedfs browser npm bridge cert-manager
     step 'images' scripts/release/images.sh
   fi
   case $kind in

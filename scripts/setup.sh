@@ -22,6 +22,7 @@
 #   scripts/setup.sh images    what packs images
 #   scripts/setup.sh helm3     the Helm before the current one
 #   scripts/setup.sh gitops    the controller of the GitOps cases
+#   scripts/setup.sh cert-manager  cert-manager's controllers, for a case of disaster recovery
 #   scripts/setup.sh scale     what plays thousands of pods
 #   scripts/setup.sh book      mdBook, for make book
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
@@ -369,13 +370,14 @@ for part in "$@"; do
     helm3) step 'Helm 3' helm3 ;;
     images) step 'Debian packages of images' debian_packages buildah binutils curl ;;
     gitops) gitops ;;
+    cert-manager) step "cert-manager's controllers (the first time takes some minutes)" cert_manager ;;
     scale) scale ;;
     book) step 'mdBook' mdbook ;;
     peers) peers ;;
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, seaweedfs, images, gitops, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, vault, seaweedfs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

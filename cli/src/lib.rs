@@ -22,6 +22,7 @@
 //! - `doctor` diagnoses problems, and `logs` has the shared parts of printing a node's log.
 //! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public facts.
 //! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
+//! - `resume` decides which groups of a restored namespace can be recovered without other agencies.
 //! - `backup` backs up and restores ledgers, and `store` verifies external databases.
 //! - `console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect with.
 //! - `genesis` reads other nodes' genesis files, and `import` generates manifests from FISCO's node folders.
@@ -57,6 +58,7 @@ pub mod paths;
 pub mod phrase;
 pub mod privacy;
 pub mod recover;
+pub mod resume;
 pub mod sdk;
 pub mod status;
 pub mod store;

@@ -28,7 +28,7 @@ use crate::vote::check_verified;
 const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 
 /// The arguments of the `recover` command.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct RecoverArgs {
     /// The Group that lost its quorum
     group: String,
@@ -142,6 +142,41 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
         }
         return Ok(true);
     }
+    prepare(backend, options, &context).await?.show(format)?;
+    Ok(true)
+}
+
+/// Returns the document that `recover GROUP --restored` prints for these sealers and agencies.
+///
+/// # Errors
+///
+/// Fails as [`run`] does without `--force`, and if the signatures of `agencies` are not enough.
+pub async fn sign_restored(
+    backend: &dyn Backend,
+    group: &GroupName,
+    sealers: Vec<String>,
+    agencies: Vec<String>,
+) -> anyhow::Result<String> {
+    let options = RecoverArgs {
+        group: group.to_string(),
+        sealers,
+        agencies,
+        restored: true,
+        ..RecoverArgs::default()
+    };
+    let context = RecoveryContext::fetch(backend, &options).await?;
+    let report = prepare(backend, &options, &context).await?;
+    ensure!(report.signed >= report.needed, "{}", report.summary());
+    output::line_to_stderr(&format!("Group {group} continues from block {}", report.height));
+    Ok(report.document)
+}
+
+/// Creates or merges a quorum-recovery document, checks it and signs it. Warnings about lost data go to standard error.
+async fn prepare(
+    backend: &dyn Backend,
+    options: &RecoverArgs,
+    context: &RecoveryContext,
+) -> anyhow::Result<RecoveryReport> {
     let mut document = if options.documents.is_empty() {
         let mut document = context.create(options)?;
         if options.restored {
@@ -178,7 +213,6 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     }
     let (_, view, _) = &context.survivor;
     let cryptography = context.genesis.genesis.cryptography;
-    RecoveryReport::of(&document, &view.governance, cryptography)?.show(format)?;
     if !document.incarnations.is_empty() {
         let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
         output::line_to_stderr(&format!(
@@ -187,7 +221,7 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
             document.height
         ));
     }
-    Ok(true)
+    RecoveryReport::of(&document, &view.governance, cryptography)
 }
 
 /// Returns the `sealers` of a recovery document that do not seal yet and that no manifest names. Signing another

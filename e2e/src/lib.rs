@@ -49,7 +49,7 @@ pub use member::{Member, own_cpu};
 pub use pace::{Intervals, Pace};
 pub use pages::{Page, Shell};
 pub use phrases::phrase_options;
-pub use process::run;
+pub use process::{go_module, run};
 pub use rng::SeededRng;
 pub use rpc::{Receipt, Rpc, RpcError};
 pub use session::Session;

@@ -85,4 +85,6 @@ promtool() {
 
 kustomize_controller() { go_tools flux "$stripped" kustomize-controller=github.com/fluxcd/kustomize-controller; }
 
+cert_manager() { go_tools cert-manager "$stripped" cert-manager=.; }
+
 kwok() { go_tools kwok "$stripped" kwok=sigs.k8s.io/kwok/cmd/kwok; }

@@ -54,7 +54,7 @@ enum Command {
     Bundle(bundle::Command),
     /// Write the keys, certificates and records of a namespace to an encrypted file; or back up, list or verify its ledgers
     Backup(backup::BackupArgs),
-    /// Restore the objects of a backup into a namespace; nothing is overwritten
+    /// Restore the keys and records of a namespace from its backup target or from a file; no key in use is overwritten
     Restore(backup::RestoreArgs),
 }
 
@@ -76,7 +76,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Why(args) => why::run(target, args, output).await,
         Command::Logs(args) => logs::run(target, args).await,
         Command::Backup(options) => backup::backup(target, options, output).await,
-        Command::Restore(options) => backup::restore(target, options, output).await,
+        Command::Restore(options) => Box::pin(backup::restore(target, options, output)).await,
         Command::Sdk(options) => sdk::run(target, options, output).await,
         Command::Bundle(command) => bundle::run(target, command, output).await,
     };

@@ -103,6 +103,7 @@ const CLUSTER: &[&str] = &[
     "backup now -n trade",
     "backup list -n trade node-0",
     "backup verify -n trade node-0",
+    "restore -n trade --identity backup.key --recover",
     "restore -n trade trade.age --identity backup.key",
     "completion zsh >~/.zfunc/_kubectl-althing",
     "man ~/.local/share/man/man1",

@@ -16,6 +16,8 @@ use crate::process::{Process, free_port, program, until};
 pub struct S3 {
     /// Before the folder, so that it ends before its files go.
     process: Process,
+    /// The address on which S3 listens.
+    address: String,
     /// The port of the file server behind S3, which asks for no signature.
     filer: u16,
     _folder: TempDir,
@@ -63,6 +65,7 @@ impl S3 {
         command.args(names.zip(&ports).map(|(name, port)| format!("-{name}={port}")));
         let mut server = Self {
             process: Process::spawn(command, folder.path().join("log"), ports[0], Signal::KILL)?,
+            address: address.to_owned(),
             filer: ports[1],
             _folder: folder,
         };
@@ -88,7 +91,7 @@ impl S3 {
         Ok(TcpStream::connect((address, self.process.port)).map(drop)?)
     }
 
-    /// Turns on Object Lock for the bucket, and forbids all deletions in it. The server must listen on loopback.
+    /// Turns on Object Lock for the bucket, and forbids all deletions in it.
     pub fn lock_bucket(&self) -> anyhow::Result<()> {
         self.configure(
             "versioning",
@@ -114,7 +117,12 @@ impl S3 {
             .arg(format!("{}:{}", Self::ACCESS_KEY, Self::SECRET_KEY))
             .args(["-H", "x-amz-content-sha256:UNSIGNED-PAYLOAD"])
             .args(["-H", "content-type:text/plain", "-X", "PUT", "--data-binary", body])
-            .arg(format!("http://127.0.0.1:{}/{}?{setting}=", self.port(), Self::BUCKET))
+            .arg(format!(
+                "http://{}:{}/{}?{setting}=",
+                self.address,
+                self.port(),
+                Self::BUCKET
+            ))
             .output()?;
         ensure!(ended.status.success(), "set the bucket's {setting}: {ended:?}");
         Ok(())

@@ -1,12 +1,10 @@
 //! Flux's kustomize-controller, as a process of this machine. Of its source controllers only the result is needed: an
 //! `ExternalArtifact` that says where a commit's tree is.
 
-use std::path::PathBuf;
 use std::process::Stdio;
-use std::time::Duration;
 
 use althing_e2e::cluster::{api, sentence};
-use althing_e2e::{repository, run};
+use althing_e2e::{go_module, repository};
 use anyhow::{Context, ensure};
 use kube::Api;
 use kube::api::{DynamicObject, Patch, PatchParams};
@@ -27,8 +25,6 @@ const MODULE: &str = "github.com/fluxcd/kustomize-controller";
 /// The overlays of the operator, as the examples name the first and speak of the second.
 const HOSTED: &str = "./deploy/kustomize/overlays/hosted";
 const PER_AGENCY: &str = "./deploy/kustomize/overlays/per-agency";
-/// How long the Go tool may take; it downloads the module when it is not there.
-const GO: Duration = Duration::from_secs(120);
 /// The kinds of source that the controller watches, whether they are used or not.
 const SOURCES: [(&str, &str); 4] = [
     ("GitRepository", "gitrepositories"),
@@ -50,7 +46,7 @@ impl<'a> Flux<'a> {
     /// Starts one on the site's cluster, with the Kustomizations of `deploy/gitops/flux`.
     pub(crate) async fn start(site: &'a Site) -> anyhow::Result<Self> {
         site.kubectl(&["create", "namespace", NAMESPACE]).await?;
-        let definitions = module().await?.join("config/crd/bases");
+        let definitions = go_module("flux", MODULE).await?.join("config/crd/bases");
         site.kubectl(&["apply", "--server-side", "-f", &definitions.to_string_lossy()])
             .await?;
         let sources = SOURCES.map(|(kind, plural)| definition(kind, plural).to_string());
@@ -221,19 +217,6 @@ fn ready(status: &Value) -> &Value {
     let conditions = status["conditions"].as_array();
     let mut found = conditions.into_iter().flatten();
     found.find(|one| one["type"] == "Ready").unwrap_or(&Value::Null)
-}
-
-/// The folder of the module whose program the controller is: its definitions belong to that version.
-async fn module() -> anyhow::Result<PathBuf> {
-    let mut command = Command::new("go");
-    command
-        .current_dir(repository().join("e2e/cluster/tools/flux"))
-        .env("GOWORK", "off")
-        .args(["mod", "download", "-json", MODULE]);
-    let told: Value =
-        serde_json::from_str(&run(&mut command, GO).await?).context("what the Go tool says of a module")?;
-    let folder = told["Dir"].as_str().context("the folder of the module")?;
-    Ok(PathBuf::from(folder))
 }
 
 /// A kind of source, whatever is in it: its own definition belongs to a controller that is not here.

@@ -1,32 +1,47 @@
 //! `kubectl althing backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
 //! volume: keys, certificates and the operator's records (docs/operations/backup.md).
 //!
-//! `archive` selects the objects, and `age` encrypts the file. A restore creates the missing objects. The only key that it
-//! overwrites is one that cert-manager has just issued, and that was never used.
+//! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. `age` decrypts it. The restore then
+//! creates the missing objects, and `groups` recovers the ledgers. The only key that it overwrites is one that cert-manager
+//! has just issued, and that was never used.
 
 mod age;
+mod download;
+mod groups;
+mod pod;
+mod wait;
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::PathBuf;
+use std::time::Duration;
 
+use althing_cli::logs::printable_lines;
 use althing_cli::terminal::output::{self, Format};
-use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_crds::v1alpha1::Consortium;
 use althing_kubernetes::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_rebuilding};
-use althing_kubernetes::names::{MANAGER, label};
-use althing_operator::controller::restore::{completes, format_id, has_backup, how_to_complete};
+use althing_kubernetes::names::{MANAGER, RESTORE_COMPLETE, label};
+use althing_operator::controller::backup::declared;
+use althing_operator::controller::restore::{completes, format_id, how_to_complete};
 use althing_operator::edge::entropy::with_entropy;
+use althing_operator::plan::backup::BACKUP_SECRET;
+use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
+use serde::Serialize;
 use serde_json::json;
 
 use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
+use wait::Wait;
+
+/// How long a restore waits for cert-manager to issue a pair.
+const ISSUER_TIMEOUT: Duration = Duration::from_mins(1);
 
 #[derive(Debug, Args)]
 #[command(subcommand_negates_reqs = true, subcommand_precedence_over_arg = true)]
@@ -43,14 +58,64 @@ pub(crate) struct BackupArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// The backup file to restore
-    file: PathBuf,
+    /// A file that `backup FILE` has written [default: the newest backup in the Consortium's target]
+    file: Option<PathBuf>,
+    /// Restore this object of the target's folder keys/ instead of the newest
+    #[arg(long, value_name = "NAME", value_parser = parse_backup_name, conflicts_with = "file")]
+    backup: Option<KeyBackupId>,
     /// The file with the private key of one of the backup's recipients
     #[arg(short, long, value_name = "FILE")]
     identity: PathBuf,
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
+    /// Also wait for the ledgers, and restart each group that has all its members in this namespace. This gives up the
+    /// blocks after the last backup, so the old nodes must never run again
+    #[arg(long, conflicts_with = "dry_run")]
+    recover: bool,
+    /// Let --recover start this Group at block 0 if the backups have none of its blocks; may be given several times
+    #[arg(long, value_name = "GROUP", requires = "recover")]
+    start_empty: Vec<String>,
+    /// How long --recover waits for the groups
+    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
+    timeout: u64,
+}
+
+fn parse_backup_name(name: &str) -> Result<KeyBackupId, &'static str> {
+    KeyBackupId::parse(name).ok_or("expected ORIGIN-NUMBER.age, the name of an object in the target's folder keys/")
+}
+
+/// The result of `restore`. The lists name objects as `Kind/name`.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct RestoreReport {
+    created: Vec<String>,
+    replaced: Vec<String>,
+    kept: Vec<String>,
+    /// The id of the restore, if the user has to complete it.
+    open_restore: Option<String>,
+    dry_run: bool,
+    /// The outcome of `--recover` for each Group.
+    groups: BTreeMap<String, groups::Outcome>,
+}
+
+impl RestoreReport {
+    /// Describes what has happened to the objects of the backup.
+    fn summary(&self) -> String {
+        let verb = if self.dry_run { "would be" } else { "were" };
+        let mut lines = vec![format!(
+            "{} objects {verb} created, {} were there",
+            self.created.len(),
+            self.kept.len()
+        )];
+        lines.extend(
+            self.replaced
+                .iter()
+                .map(|it| format!("the unused key and certificate in {it} {verb} replaced")),
+        );
+        lines.extend(self.open_restore.as_deref().map(how_to_complete));
+        lines.join("\n")
+    }
 }
 
 pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
@@ -82,27 +147,81 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
         Format::Json => output::json(&json!({"written": titles}))?,
         Format::Table => output::text(&format!("{} objects of {scope} are in {name}\n", titles.len()))?,
     }
-    if !has_backup(&manifests) {
-        output::line_to_stderr(&format!(
-            "althing: annotate the Consortium {HAS_BACKUP_ANNOTATION}: \"true\" in Git, so that an empty cluster waits for the restore \
-             instead of making new keys"
-        ));
+    if declared(&manifests).is_none() {
+        output::line_to_stderr(
+            "althing: no Consortium has spec.backup, so restore this file before the manifests reach an empty namespace. Otherwise the \
+             operator generates new keys (docs/operations/backup.md)",
+        );
     }
     Ok(true)
 }
 
 pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
-    let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
-    let mut archive = read().with_context(|| format!("read {}", options.file.display()))?;
+    let store = Store::connect(target).await?;
+    let namespace = &store.namespace;
+    let mut archive = if let Some(file) = &options.file {
+        let read = || Archive::parse(&age::decrypt(&fs::read(file)?, &options.identity)?);
+        read().with_context(|| format!("read {}", file.display()))?
+    } else {
+        let (id, archive) =
+            download::fetch(&store.client, namespace, &options.identity, options.backup.as_ref()).await?;
+        output::line_to_stderr(&format!("downloaded the key backup {}", id.file_name()));
+        archive
+    };
     archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
     archive.items.iter_mut().for_each(Item::forget_uid);
     // An issuer's pairs come first: once the other objects exist, the operator uses whichever pair it finds.
     archive.items.sort_by_key(|item| item.authority().is_none());
-    let store = Store::connect(target).await?;
+    if let Err(error) = Box::pin(store.wait_for_issuer(&archive)).await {
+        output::line_to_stderr(&format!(
+            "warning: {error:#}. If cert-manager issues a new key later, a rollover follows"
+        ));
+    }
+    // Compare first, because the operator may generate keys as soon as the restore has ended.
+    let newer = archive.lacks(&store.all_with_given().await?);
+    let mut report = Box::pin(restore_objects(&store, &archive, options)).await?;
+    let print = |text: &str| match format {
+        Format::Table => output::text(&format!("{}\n", printable_lines(text))),
+        Format::Json => Ok(()),
+    };
+    print(&report.summary())?;
+    if !newer.is_empty() {
+        let source = if options.file.is_some() { "file" } else { "backup" };
+        output::line_to_stderr(&format!(
+            "althing: the {source} lacks {}, so a newer one is needed",
+            newer.join(", ")
+        ));
+    }
+    if options.recover {
+        let recovered = Box::pin(groups::recover(
+            target,
+            &options.start_empty,
+            Duration::from_secs(options.timeout),
+        ))
+        .await;
+        report.groups = recovered
+            .context("the keys are restored, but not all groups; remove the cause and run this command again")?;
+        for (name, outcome) in &report.groups {
+            print(&format!("Group {name} {}", outcome.message))?;
+        }
+    } else if !options.dry_run {
+        print(&format!(
+            "Next: once all manifests are applied, the nodes restore their ledgers; watch kubectl althing status -n {namespace}\n\
+             If a group has lost the disks of all its members, run this command again with --recover"
+        ))?;
+    }
+    if format == Format::Json {
+        output::json(&report)?;
+    }
+    Ok((newer.is_empty() || !options.dry_run) && !report.groups.values().any(|it| it.is_stalled))
+}
+
+/// Creates the objects of `archive` that the namespace lacks. Writes nothing if the namespace uses other keys.
+async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs) -> anyhow::Result<RestoreReport> {
     let existing = store.all().await?;
     ensure!(
         !archive.is_foreign_to(&existing),
-        "nothing was restored: the file holds none of the keys that namespace {} has. Check the namespace and the file",
+        "nothing was restored: the backup holds none of the keys that namespace {} has. Check the namespace and the backup",
         store.namespace
     );
     let mut missing = vec![];
@@ -121,17 +240,22 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     }
     ensure!(
         conflicts.is_empty(),
-        "nothing was restored: namespace {} has other keys or records in {}. Check the namespace and the file; if the operator has just made \
-         them, see docs/operations/backup.md",
+        "nothing was restored: namespace {} has other keys or records in {}. Check the namespace and the backup; if the operator has just made \
+         them, see docs/operations/key-backups.md",
         store.namespace,
         conflicts.join(", ")
     );
     let incomplete = "the restore is incomplete; remove the cause and run it again";
-    let id = if is_rebuilding(&missing, &existing) && !options.dry_run {
-        Some(store.begin_restore().await?)
-    } else {
-        store.open_restore().await?
-    };
+    // The operator generates no key while this Secret is missing, and it is written last.
+    let is_awaited = missing
+        .iter()
+        .any(|it| it.kind == Kind::Secret && it.metadata.name == BACKUP_SECRET);
+    // An interrupted restore may have been of another backup, so its record is replaced.
+    let is_interrupted = is_awaited && store.restore_record().await?.is_some();
+    if (is_interrupted || is_rebuilding(&missing, &existing)) && !options.dry_run {
+        let is_newest = options.file.is_none() && options.backup.is_none();
+        store.begin_restore(is_newest && is_awaited).await?;
+    }
     let mut replaced = vec![];
     for (item, certificate) in unused {
         if !options.dry_run {
@@ -143,35 +267,14 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     for item in &missing {
         store.create(item, options.dry_run).await.context(incomplete)?;
     }
-    let created: Vec<_> = missing.into_iter().map(Item::title).collect();
-    let verb = if options.dry_run { "would be" } else { "were" };
-    match format {
-        Format::Json => output::json(&json!({
-            "created": created, "replaced": replaced, "kept": kept, "openRestore": id, "dryRun": options.dry_run,
-        }))?,
-        Format::Table => {
-            let mut lines = vec![format!(
-                "{} objects {verb} created, {} were there",
-                created.len(),
-                kept.len()
-            )];
-            lines.extend(
-                replaced
-                    .iter()
-                    .map(|it| format!("the unused key and certificate in {it} {verb} replaced")),
-            );
-            lines.extend(id.as_deref().map(how_to_complete));
-            output::text(&format!("{}\n", lines.join("\n")))?;
-        }
-    }
-    let newer = archive.lacks(&store.all_with_given().await?);
-    if !newer.is_empty() {
-        output::line_to_stderr(&format!(
-            "althing: the file lacks {}; write a new backup",
-            newer.join(", ")
-        ));
-    }
-    Ok(newer.is_empty() || !options.dry_run)
+    Ok(RestoreReport {
+        created: missing.into_iter().map(Item::title).collect(),
+        replaced,
+        kept,
+        open_restore: store.open_restore().await?,
+        dry_run: options.dry_run,
+        groups: BTreeMap::new(),
+    })
 }
 
 /// A client that lists, reads and creates the Secrets and ConfigMaps of one namespace.
@@ -219,23 +322,29 @@ impl Store {
         found.map(|object| item(wanted.kind, &object)).transpose()
     }
 
-    /// Records a restore and returns its id. The id is always new, even if the last restore is still open: Git may have
+    /// Records a restore. Its id is always new, even if the last restore is still open: Git may have
     /// decisions with that id, which were made before the present loss.
-    async fn begin_restore(&self) -> anyhow::Result<String> {
+    async fn begin_restore(&self, is_complete: bool) -> anyhow::Result<()> {
         let mut random = [0_u8; 4];
         with_entropy(|fill| fill(&mut random))?;
-        let id = format_id(random);
-        let record = Item::restore_record(&id);
+        let record = Item::restore_record(&format_id(random), is_complete);
         match self.get(&record).await? {
-            Some(_) => self.replace(&record).await?,
-            None => self.create(&record, false).await?,
+            Some(_) => self.replace(&record).await,
+            None => self.create(&record, false).await,
         }
-        Ok(id)
     }
 
-    /// Returns the id of the namespace's last restore, unless a Consortium has completed it.
+    /// Reads the record of the namespace's last restore.
+    async fn restore_record(&self) -> anyhow::Result<Option<Item>> {
+        self.get(&Item::restore_record("", false)).await
+    }
+
+    /// Returns the id of the namespace's last restore, unless that is complete.
     async fn open_restore(&self) -> anyhow::Result<Option<String>> {
-        let record = self.get(&Item::restore_record("")).await?;
+        let record = self
+            .restore_record()
+            .await?
+            .filter(|it| json!(it)["data"][RESTORE_COMPLETE] != "true");
         let Some(id) = record.as_ref().and_then(Item::restore_id) else {
             return Ok(None);
         };
@@ -245,11 +354,33 @@ impl Store {
         Ok(is_open.then(|| id.to_owned()))
     }
 
+    fn cert_manager_api(&self, kind: &str) -> Api<DynamicObject> {
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("cert-manager.io", "v1", kind));
+        Api::namespaced_with(self.client.clone(), &self.namespace, &resource)
+    }
+
+    /// Waits until cert-manager has issued the Certificates whose Secrets are in the backup. An issuance that is under way
+    /// would overwrite the restored pair.
+    async fn wait_for_issuer(&self, archive: &Archive) -> anyhow::Result<()> {
+        let api = self.cert_manager_api("Certificate");
+        let mut wait = Wait::new(ISSUER_TIMEOUT);
+        for pair in archive.items.iter().filter(|it| it.authority().is_some()) {
+            let secret = pair.metadata.name.as_str();
+            let is_pending = |it: &DynamicObject| {
+                it.data["spec"]["secretName"] == secret && (!has_condition(it, "Ready") || has_condition(it, "Issuing"))
+            };
+            while list_if_defined(&api, "Certificates").await?.iter().any(is_pending) {
+                wait.pause(format!("cert-manager has not issued Secret {secret}"))
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Deletes the CertificateRequests of a Certificate. cert-manager issues a new key if the one in the Secret differs from
     /// that of its last request, but accepts a Secret for which it has no request.
     async fn delete_requests(&self, certificate: &str) -> anyhow::Result<()> {
-        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("cert-manager.io", "v1", "CertificateRequest"));
-        let api = Api::<DynamicObject>::namespaced_with(self.client.clone(), &self.namespace, &resource);
+        let api = self.cert_manager_api("CertificateRequest");
         for request in list_if_defined(&api, "CertificateRequests").await? {
             if request
                 .annotations()
@@ -288,6 +419,12 @@ impl Store {
             .map(drop)
             .map_err(|error| anyhow!("create {}: {}", item.title(), describe_api_error(&error)))
     }
+}
+
+/// Returns whether the object's condition of this type is `True`.
+fn has_condition(object: &DynamicObject, kind: &str) -> bool {
+    let mut conditions = object.data["status"]["conditions"].as_array().into_iter().flatten();
+    conditions.any(|it| it["type"] == kind && it["status"] == "True")
 }
 
 /// Lists the objects of a custom resource. A cluster that lacks its definition has none.

@@ -30,6 +30,11 @@ impl Reader {
         Ok(Self { shell, namespace })
     }
 
+    /// Returns the folder in which the commands run.
+    pub(super) fn folder(&self) -> std::path::PathBuf {
+        self.shell.folder()
+    }
+
     pub(super) async fn types(&self, commands: &str) -> anyhow::Result<String> {
         let commands = ["-n", "namespace"].iter().fold(commands.to_owned(), |text, word| {
             text.replace(&format!(" {word} trade"), &format!(" {word} {}", self.namespace))
@@ -85,14 +90,9 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     })
     .await?;
     let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
-    ensure!(doctor.contains("althing.dev/has-backup"), "{doctor}");
-    let keys = block("operations/backup.md", "## Back up", "sh")?;
+    ensure!(doctor.contains("spec.backup"), "{doctor}");
+    let keys = block("operations/key-backups.md", "## Back up to a file", "sh")?;
     reader.types(&keys).await?;
-    let git = git.replacen(
-        "{name: trade",
-        "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
-        1,
-    );
 
     let saved = ledger.commit(&ledger.account("saved").await?, CONVERGED).await?;
     ledger.holds(&[saved], CONVERGED).await?;
@@ -182,5 +182,31 @@ async fn objects_newer_than_the_keys_wait(home: &Case) -> anyhow::Result<()> {
     Object::node(home, "node-4")
         .wait_for_condition("Stalled", "KeyMissing", CONVERGED)
         .await?;
+    Ok(())
+}
+
+/// Returns a Consortium's `spec.backup` whose target cannot be read. The target may hold a backup, so no key is generated.
+pub(super) fn unreadable_target() -> Value {
+    json!({
+        "target": {"s3": {"bucket": "ledgers"}, "credentialsSecretName": "lost"},
+        "recipients": ["age1p25fsc8p7kwt6dqe88cwvv2lp5lkv9x45kzw2kz85zkr7tj6eddsjrhzgx"],
+    })
+}
+
+/// Waits until the Consortium reports on its key backups, and checks that agency-a has got no key.
+pub(super) async fn waits_for_its_target(case: &Case) -> anyhow::Result<()> {
+    case.eventually("the Consortium to wait for its target", CONVERGED, || async {
+        let consortium = case.get("consortium/trade").await?.unwrap_or_default();
+        ensure!(
+            consortium["status"].to_string().contains("KeysBackedUp"),
+            "{consortium}"
+        );
+        Ok(())
+    })
+    .await?;
+    ensure!(
+        case.get("secret/agency-a-ca-key").await?.is_none(),
+        "a key was generated"
+    );
     Ok(())
 }

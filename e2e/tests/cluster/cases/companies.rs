@@ -6,6 +6,7 @@ use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+use super::backups::{NODE_0, unreadable_target, waits_for_its_target};
 use super::consortium::{CONVERGENCE, bare, delete_kept, gone, ledger, manifests, node_id, whole};
 use super::kubectl::Plugin;
 use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, two_agencies};
@@ -142,18 +143,20 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
     let restore = ["restore", &file, "--identity", &identity];
-    let git = manifests(1).replacen(
-        "{name: trade",
-        "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
-        1,
-    );
-    git_first.apply(&git).await?;
-    Object::node(&git_first, "node-0")
-        .wait_for_condition("Stalled", "KeyMissing", CONVERGENCE)
-        .await?;
+    let git = manifests(1);
+    let protected = git
+        .replacen(
+            "  chainId:",
+            &format!("  backup: {}\n  chainId:", unreadable_target()),
+            1,
+        )
+        .replace(NODE_0, &format!("{NODE_0}backup: {{disabled: true}}, "));
+    git_first.apply(&protected).await?;
+    waits_for_its_target(&git_first).await?;
     for place in [&git_first, &keys_first] {
         succeeds(&Plugin::new(place)?, &restore).await?;
     }
+    git_first.apply(&git).await?;
     let first_id = restore_id(&keys_first).await?;
     let repeated = succeeds(&Plugin::new(&keys_first)?, &restore).await?;
     ensure!(repeated.contains(&first_id), "{repeated}");

@@ -8,7 +8,7 @@ use althing_e2e::operator::{Operator, footprints};
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-use super::backups::block;
+use super::backups::{block, unreadable_target, waits_for_its_target};
 use super::consortium::{CONVERGENCE, ledger, manifests, uid, whole};
 
 /// Three refreshes of a pod's files, each of which a kubelet may delay by over a minute.
@@ -69,7 +69,7 @@ async fn status(case: &Case, object: &str) -> anyhow::Result<Value> {
 /// Restores the keys into a namespace that Git and the issuer have reached first. `old` is the Consortium's status.
 async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyhow::Result<()> {
     let Desk(case, shell) = desk;
-    let backup = block("operations/backup.md", "## Back up", "sh")?;
+    let backup = block("operations/key-backups.md", "## Back up to a file", "sh")?;
     let backup = backup.replace("-n trade", &format!("-n {}", case.namespace()));
     shell.run_commands(&backup, CONVERGENCE).await?;
 
@@ -86,20 +86,20 @@ async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyh
     .await?;
     for object in ["consortium/trade", "agency/agency-a"] {
         let found = case.get(object).await?.context("the object")?;
-        let manifest = serde_json::json!({
+        let mut manifest = serde_json::json!({
             "apiVersion": found["apiVersion"], "kind": found["kind"], "spec": found["spec"],
-            "metadata": {"name": found["metadata"]["name"], "annotations": {"althing.dev/has-backup": "true"}},
+            "metadata": {"name": found["metadata"]["name"]},
         });
+        if found["kind"] == "Consortium" {
+            manifest["spec"]["backup"] = unreadable_target();
+        }
         new.apply(&manifest.to_string()).await?;
     }
-    case.eventually("the Consortium to wait for the restore", CONVERGENCE, || async {
-        let said = status(&new, "consortium/trade").await?.to_string();
-        ensure!(said.contains("KeyMissing"), "{said}");
-        Ok(())
-    })
-    .await?;
+    waits_for_its_target(&new).await?;
     let restore = format!("kubectl althing restore -n {namespace} trade.age --identity backup.key");
     shell.run_commands(&restore, CONVERGENCE).await?;
+    new.patch("consortium/trade", &serde_json::json!({"spec": {"backup": null}}))
+        .await?;
     whole(&new, CONVERGENCE).await?;
     let restored = status(&new, "consortium/trade").await?;
     ensure!(restored["trusted"] == old["trusted"], "{restored}");

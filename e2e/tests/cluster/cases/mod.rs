@@ -6,11 +6,13 @@ mod authority;
 mod backups;
 mod bridge;
 mod canary;
+mod cert_manager;
 mod certificates;
 mod clock;
 mod companies;
 mod consortium;
 mod deletion;
+mod disaster;
 mod documents;
 mod drift;
 mod encryption;
@@ -127,6 +129,8 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(deletion::the_deletion_policy_decides_about_key_and_volume),
         case!(deletion::deleted_group_and_consortium_leave_records_and_keys),
         case!(deletion::namespace_is_deleted_with_or_without_operator),
+        case!(disaster::namespace_deleted_at_a_random_moment_is_restored),
+        case!(disaster::namespace_with_cert_manager_as_issuer_is_restored),
         case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),
         case!(drift::drift_is_repaired_soon_and_without_a_restart),
         case!(rollout::a_changed_image_rolls_one_node_at_a_time),

@@ -1,0 +1,108 @@
+//! Downloads a key backup from the target in a Consortium's `spec.backup`, and decrypts it on the user's machine.
+
+use std::path::Path;
+use std::time::Duration;
+
+use althing_kubernetes::backup_pod::{BackupPod, RESULT_FILE};
+use althing_kubernetes::key_backup::archive::Archive;
+use althing_operator::controller::backup::{declared, of_keys};
+use althing_operator::status::ObjectRef;
+use althing_types::key_backup::KeyBackupId;
+use anyhow::{Context, anyhow, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use k8s_openapi::api::core::v1::Pod;
+use kube::Client;
+
+use super::wait::Wait;
+use super::{age, pod};
+use crate::snapshot;
+use crate::target::Scope;
+
+/// How long GitOps may take to apply the Consortium, and the operator to write its status.
+const STATUS_TIMEOUT: Duration = Duration::from_mins(1);
+/// The time limit of the pod that downloads the backup.
+const DEADLINE_SECONDS: i64 = 300;
+
+/// Downloads, decrypts and authenticates the key backup `wanted`, or else the newest one. `identity` is the file with the
+/// private age key, which never leaves this machine.
+pub(super) async fn fetch(
+    client: &Client,
+    namespace: &str,
+    identity: &Path,
+    wanted: Option<&KeyBackupId>,
+) -> anyhow::Result<(KeyBackupId, Archive)> {
+    let manifest = Box::pin(download_pod(client, namespace, wanted)).await?;
+    let finished = Box::pin(pod::run(client, namespace, manifest)).await;
+    let finished = finished.context("download the key backup")?;
+    let id: KeyBackupId = serde_json::from_str(&finished.result).context("read the result of the backup pod")?;
+    let name = id.file_name();
+    let read = || Archive::parse(&age::decrypt(&decode(&finished.log)?, identity)?);
+    let archive = read().with_context(|| format!("read the key backup {name} (--backup NAME selects another)"))?;
+    // Anybody can encrypt to the recipients, and can copy an old backup to a higher number.
+    ensure!(
+        archive.id().as_ref() == Some(wanted.unwrap_or(&id)),
+        "the key backup {name} was not written under that name, so it is renamed or forged. Find out who can write to the target, \
+         and select an earlier backup with --backup NAME"
+    );
+    Ok((id, archive))
+}
+
+/// Waits until the Consortium names its target and the image for backup pods, and returns the pod that prints the backup.
+async fn download_pod(client: &Client, namespace: &str, wanted: Option<&KeyBackupId>) -> anyhow::Result<Pod> {
+    let scope = Scope::Namespace(namespace.to_owned());
+    let mut wait = Wait::new(STATUS_TIMEOUT);
+    loop {
+        let manifests = snapshot::read(client, &scope).await?.pop().map(|it| it.manifests);
+        let found = manifests.as_ref().and_then(|it| Some((it, declared(it)?)));
+        let Some((manifests, (name, backup))) = found else {
+            wait.pause(format!(
+                "no Consortium in {scope} has spec.backup; apply your manifests"
+            ))
+            .await?;
+            continue;
+        };
+        let status = manifests.consortiums.get(name).and_then(|it| it.status.as_ref());
+        let Some(state) = status.and_then(|it| it.key_backup.as_ref()) else {
+            wait.pause(format!(
+                "Consortium {name} has no status.keyBackup; check that an operator watches {scope}"
+            ))
+            .await?;
+            continue;
+        };
+        let access = of_keys(backup).map_err(|cause| anyhow!("Consortium {name}: {cause}"))?;
+        let target = serde_json::to_string(&access.config)?;
+        let mut args = Vec::from(
+            [
+                "key-backup",
+                "get",
+                "--target",
+                target.as_str(),
+                "--result",
+                RESULT_FILE,
+            ]
+            .map(str::to_owned),
+        );
+        if let Some(id) = wanted {
+            args.extend(["--name".to_owned(), id.file_name()]);
+        }
+        let pod = BackupPod {
+            name: "althing-download".to_owned(),
+            owner: ObjectRef::Consortium(name.clone()),
+            image: state.image.clone(),
+            access: &access,
+            args,
+            files: vec![],
+            scratch: None,
+            deadline_seconds: DEADLINE_SECONDS,
+        };
+        return Ok(pod.to_pod(manifests));
+    }
+}
+
+/// Decodes the lines of base64 that `althing-node key-backup get` prints.
+fn decode(log: &str) -> anyhow::Result<Vec<u8>> {
+    let text: String = log.split_whitespace().collect();
+    BASE64_STANDARD
+        .decode(text)
+        .context("the log of the backup pod is not base64")
+}
