@@ -105,6 +105,7 @@ const CLUSTER: &[&str] = &[
     "backup rehearse -n trade --identity backup.key",
     "backup restore -n trade node-0 --group 1 --height 1200",
     "backup verify -n trade node-0",
+    "restore -n trade --identity backup.key --recover",
     "restore -n trade trade.age --identity backup.key",
     "completion zsh >~/.zfunc/_kubectl-althing",
     "man ~/.local/share/man/man1",
