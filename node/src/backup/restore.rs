@@ -21,7 +21,7 @@ use tracing::{error, warn};
 
 use super::archive::{Archive, Location};
 use super::lost::{LOST_FILE, Lost};
-use super::schedule::STATUS_FILE;
+use super::schedule::{CHOSEN_FILE, STATUS_FILE};
 use super::series::Series;
 use super::{date, first_block, from_block, lock};
 use crate::os::one_line::one_line;
@@ -195,6 +195,10 @@ impl Restore<'_> {
         lost.discard();
         let keeps_votes = restore::keeps_votes(self.spec, self.env, head.height)?;
         let _ = fs::remove_file(folder.join(STATUS_FILE));
+        // Written first, so that a crash cannot leave the older ledger without the record that it was chosen.
+        if self.height.is_some() {
+            crate::os::durable::replace(&folder.join(CHOSEN_FILE), head.hash.as_slice())?;
+        }
         let replaced = restore::install(self.spec, self.env, keeps_votes)
             .with_context(|| format!("replace the ledger in {}", folder.display()))?;
         let replaced = replaced.map(std::path::absolute).transpose()?;

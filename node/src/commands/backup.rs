@@ -170,9 +170,6 @@ impl Node<'_> {
                 let restored = restore.install()?.with_context(|| none(restore.archive))?;
                 let head = &restored.head;
                 let lost = restored.lost.count;
-                if height.is_some() {
-                    crate::os::durable::replace(&spec.folder.join(schedule::CHOSEN_FILE), head.hash.as_slice())?;
-                }
                 let value = json!({
                     "height": head.height, "hash": head.hash, "time": date(head.unix_ms()), "lostTransactions": lost,
                     "lostFile": (lost > 0).then_some(&restored.lost_file), "replaced": restored.replaced, "firstBlock": restored.first,

@@ -1,7 +1,7 @@
 //! Defines the layout of a group's data folder, and replaces its ledger with one built from a snapshot or a backup.
 //!
 //! A new ledger is built in a separate folder and renamed into place only when it is complete. A crash therefore leaves
-//! the old ledger, the new one or none, but never a partial one.
+//! the old ledger or the new one, but never a partial one.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -22,8 +22,8 @@ pub(crate) const POOL_FILE: &str = "pool.rlp";
 pub const RESTORING: &str = "block.restoring";
 /// The name of the subfolder in which a ledger is built from a snapshot.
 const JOINING: &str = "block.joining";
-/// The name of the subfolder that holds a completed ledger built from a snapshot. It is moved into place when the group
-/// is next opened.
+/// The name of the subfolder that holds a completed ledger built from a snapshot or a backup. It is moved into place
+/// when the group is next opened.
 const JOINED: &str = "block.joined";
 /// The name of a subfolder for temporary data, which is deleted whenever the group is opened. An obsolete ledger is
 /// renamed to this before it is deleted, because deleting a folder is not atomic.
@@ -111,9 +111,6 @@ fn height_in(storage: &dyn Storage, folder: &Path) -> Result<Option<u64>, OpenEr
 
 /// Moves the group's old files aside and the restored ledger into their place. Returns the folder that now holds the
 /// old files, or `None` if there were none.
-///
-/// Unless `keeps_votes` is set, the vote log is moved first, so that an outdated log is never paired with the new
-/// ledger. If a crash leaves no ledger, the node restores one automatically.
 pub(super) fn place_restored(
     files: &dyn FileSystem,
     group: &Path,
@@ -122,14 +119,30 @@ pub(super) fn place_restored(
 ) -> io::Result<Option<PathBuf>> {
     let mut names = (unix_seconds..).map(|time| group.join(format!("replaced-{time}")));
     let replaced = names.find(|it| !files.exists(it)).unwrap_or_default();
-    for name in (!keeps_votes).then_some(VOTES_FILE).into_iter().chain([JOINED, LEDGER]) {
-        if files.exists(&group.join(name)) {
+    for (from, to) in restore_renames(files, group, &replaced, keeps_votes) {
+        if to.starts_with(&replaced) {
             files.create_dir_all(&replaced)?;
-            rename(files, &group.join(name), &replaced.join(name))?;
         }
+        rename(files, &from, &to)?;
     }
-    rename(files, &group.join(RESTORING), &group.join(LEDGER))?;
     Ok(files.exists(&replaced).then_some(replaced))
+}
+
+/// Returns the renames that install a restored ledger, in order.
+///
+/// Unless `keeps_votes` is set, the vote log is moved first, so that an outdated log is never paired with the new
+/// ledger. The new ledger is marked as complete before the old one leaves, because a node without either would restore
+/// its newest backup instead of the chosen height.
+fn restore_renames(files: &dyn FileSystem, group: &Path, replaced: &Path, keeps_votes: bool) -> Vec<(PathBuf, PathBuf)> {
+    let aside = |name: &str| Some((group.join(name), replaced.join(name))).filter(|(from, _)| files.exists(from));
+    let renames = [
+        aside(VOTES_FILE).filter(|_| !keeps_votes),
+        aside(JOINED),
+        Some((group.join(RESTORING), group.join(JOINED))),
+        aside(LEDGER),
+        Some((group.join(JOINED), group.join(LEDGER))),
+    ];
+    renames.into_iter().flatten().collect()
 }
 
 fn clean(files: &dyn FileSystem, ledger: &Path) -> io::Result<()> {
@@ -176,5 +189,21 @@ mod tests {
             assert_eq!(name, Ok(Some(expected.into())), "{found:?}");
             assert_eq!(group.path().read_dir().unwrap().count(), 1, "{found:?}");
         }
+    }
+
+    #[test]
+    fn killed_restore_never_leaves_the_group_without_a_ledger() {
+        let group = tempfile::tempdir().unwrap();
+        let replaced = tempfile::tempdir().unwrap();
+        let files = Engines::default().files();
+        for folder in [LEDGER, RESTORING] {
+            files.create_dir_all(&group.path().join(folder).join(folder)).unwrap();
+        }
+        for (from, to) in restore_renames(&*files, group.path(), replaced.path(), false) {
+            files.rename(&from, &to).unwrap();
+            assert!(!lacks_ledger(&*files, group.path()), "{}", to.display());
+        }
+        assert!(group.path().join(LEDGER).join(RESTORING).exists());
+        assert!(replaced.path().join(LEDGER).join(LEDGER).exists());
     }
 }
