@@ -25,7 +25,8 @@ tests:
   - it: goes away with the release, unlike the definitions
     asserts:
       - notExists: {path: metadata.annotations}
-  - it: can be left out
+  - it: can be left out, except the one that prevents a fork
     set: {admissionPolicies.enabled: false}
     asserts:
-      - hasDocuments: {count: 0}
+      - hasDocuments: {count: 2}
+      - equal: {path: metadata.name, value: copied-configs.althing.dev}

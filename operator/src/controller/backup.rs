@@ -85,24 +85,30 @@ pub fn node_secrets(manifests: &NamespaceManifests, node: &NodeName, is_in_conta
 /// What it refers to is checked only until the block has been accepted. A Secret that disappears later must not stop the
 /// planning of the whole consortium.
 pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &ConsortiumSpec) -> Outcome<()> {
-    let Some(backup) = &spec.backup else { return Ok(()) };
+    let object = ObjectRef::Consortium(name.clone());
+    let accepted = ctx.observed.accepted.get(&object);
+    // In a lost namespace, another Consortium could be applied first, and would get new keys instead of waiting for the restore.
+    let shared = |other: &ConsortiumName| {
+        let text = format!("a Consortium with spec.backup needs a namespace of its own, but Consortium {other} is here too");
+        Hold::stalled(Reason::InvalidSpec, text)
+    };
+    let Some(backup) = &spec.backup else {
+        let declaring = declared(ctx.manifests).filter(|_| accepted.is_none());
+        return declaring.map_or(Ok(()), |(other, _)| Err(shared(other)));
+    };
     let access = consortium_access(backup)?;
     apply_schedule(
         &backup.schedule.clone().unwrap_or_default(),
         &mut BackupConfig::default(),
     )?;
-    let object = ObjectRef::Consortium(name.clone());
-    let accepted = ctx.observed.accepted.get(&object);
     let accepted = accepted.and_then(|text| read_spec::<ConsortiumSpec>("Consortium", text)?.backup);
     if accepted.as_ref() == Some(backup) {
         return Ok(());
     }
-    let mut consortiums = ctx.manifests.consortiums.iter();
     if accepted.is_none()
-        && let Some((other, _)) = consortiums.find(|(other, it)| *other != name && it.spec.backup.is_some())
+        && let Some(other) = ctx.manifests.consortiums.keys().find(|other| *other != name)
     {
-        let found = format!("that Consortium {other} has it too");
-        return Err(Hold::field("spec.backup", found, "one declaration in a namespace"));
+        return Err(shared(other));
     }
     let field = "spec.backup.serviceAccountName";
     let account = backup.service_account_name.as_deref();

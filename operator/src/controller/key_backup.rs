@@ -3,12 +3,14 @@
 //! The edge writes the backups, and reports what they contain in [`SavedKeys`]. Whatever is in use already is never held
 //! back, so a target that is down delays only what is new.
 
+use althing_types::{backup, encryption};
+
 use super::certificate::Certificate;
 use super::group::inventory;
 use super::{Context, Hold, Outcome};
 use crate::genesis::GenesisDocument;
-use crate::name::GroupName;
-use crate::plan::{Identity, PublicKey, SavedKeys};
+use crate::name::{GroupName, NodeName};
+use crate::plan::{GivenSecret, Identity, PublicKey, SavedKeys};
 use crate::status::{ObjectRef, Reason};
 
 /// Fails unless the missing key of `identity` may be generated now.
@@ -44,6 +46,26 @@ pub(super) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
     }
     Err(hold(&format!(
         "the new key of {identity} is not used before it is backed up"
+    )))
+}
+
+/// Fails if `secret` has a user's key for a disk or for ledger backups, which is new to `node` and not backed up.
+pub(super) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &GivenSecret) -> Outcome<()> {
+    let Some(saved) = &ctx.observed.saved_keys else {
+        return Ok(());
+    };
+    // The generated key needs no label, and is in every backup.
+    let is_users_key = |file: &&str| secret.label.is_some() && [backup::KEY_FILE, encryption::KEY_FILE].contains(file);
+    let Some(file) = secret.required_key.filter(is_users_key) else {
+        return Ok(());
+    };
+    let found = ctx.observed.processes.get(node);
+    if saved.secrets.contains(&secret.name) || found.is_some_and(|it| it.process.secrets.contains(&secret.mount())) {
+        return Ok(());
+    }
+    Err(hold(&format!(
+        "Secret {} is not used before its entry {file} exists and is backed up",
+        secret.name
     )))
 }
 
@@ -96,6 +118,6 @@ pub(super) fn awaits_restore(ctx: &Context<'_>) -> bool {
 }
 
 fn hold(what: &str) -> Hold {
-    let text = format!("{what}; see the Consortium's condition KeysBackedUp");
+    let text = format!("{what}; see the Consortium's conditions Ready and KeysBackedUp");
     Hold::pending(Reason::AwaitingKeyBackup, text)
 }

@@ -1,18 +1,25 @@
 //! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
 //!
 //! `kubectl althing restore` records a new id in the namespace, and so does an operator that finds copied keys.
-//! The record has two effects:
+//! The record has three effects:
 //!
+//! - A recovery that has taken effect stays in force when the Group's manifest lacks it.
 //! - No irreplaceable key is generated while the restore is *open*. It is complete when its record says that the backup
 //!   had every key, or when a Consortium names the id in `spec.completedRestore`.
 //! - No group starts at block 0 unless its `spec.local.startAtBlock0` names the id. Completion does not change that,
 //!   because the manifest of a group that had blocks can arrive at any later time.
 
-use althing_crds::v1alpha1::Consortium;
+use althing_crds::v1alpha1::{Consortium, GroupSpec};
+use althing_types::recovery::parse_recovery;
 use althing_types::{B256, CheckpointFile};
 
 use super::Context;
-
+use crate::genesis::GenesisDocument;
+use crate::manifest::read_spec;
+use crate::name::GroupName;
+use crate::plan::Observed;
+use crate::recovery::digest;
+use crate::status::ObjectRef;
 
 /// Formats random bytes as the id of a restore. The prefix keeps YAML from reading it as a number.
 pub fn format_id(random: [u8; 4]) -> String {
@@ -58,4 +65,24 @@ pub fn how_to_complete(id: &str) -> String {
         "restore {id} is open, so missing keys are not generated. After the newest backup is restored, \
          add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/backup.md)"
     )
+}
+
+/// Returns the accepted recovery document that stays in force although `written`, the Group's `spec.recovery`, is absent or
+/// precedes it. `restore --recover` sets that field outside Git, and no node can restore the later blocks without it.
+pub(crate) fn kept_recovery(observed: &Observed, group: &GroupName, written: Option<&str>) -> Option<String> {
+    observed.restore.as_ref()?;
+    let accepted = observed.accepted.get(&ObjectRef::Group(group.clone()))?;
+    let text = read_spec::<GroupSpec>("Group", accepted)?.recovery?;
+    let kept = parse_recovery("spec.recovery", &text).ok()?;
+    let genesis = GenesisDocument::recorded(observed.genesis.get(group)?).ok()?;
+    let cryptography = genesis.genesis.cryptography;
+    if let Some(written) = written {
+        let id = digest(&parse_recovery("spec.recovery", written).ok()?, cryptography);
+        kept.earlier.iter().find(|it| it.digest == id)?;
+    }
+    // A document that has not taken effect can be withdrawn. Until a member's Node is applied, no file tells.
+    let id = digest(&kept, cryptography);
+    let files = || observed.checkpoints.values().filter(|it| it.genesis == genesis.hash);
+    let mut recorded = files().filter_map(|it| it.checkpoint.as_ref()?.recoveries.last());
+    (files().next().is_none() || recorded.any(|it| it.digest == id)).then_some(text)
 }

@@ -10,6 +10,7 @@ use althing_crds::v1alpha1::{ConsortiumBackup, DeletionPolicy};
 use jiff::Timestamp;
 
 use crate::controller::agency::Orders;
+use crate::controller::restore::kept_recovery;
 use crate::controller::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
 use crate::pipeline::bundle_gossip::{Overlaid, overlay};
@@ -41,8 +42,16 @@ pub fn in_force<'a>(
     placement: &Placement,
     now: Timestamp,
 ) -> EffectiveManifests<'a> {
+    let groups = &manifests.groups;
     // Apply gossiped data first, because a certificate in a manifest may have expired long ago.
-    let (manifests, overlaid) = overlay(manifests, observed);
+    let (mut manifests, overlaid) = overlay(manifests, observed);
+    for (name, written) in groups {
+        if let Some(kept) = kept_recovery(observed, name, written.spec.recovery.as_deref())
+            && let Some(group) = manifests.to_mut().groups.get_mut(name)
+        {
+            group.spec.recovery = Some(kept);
+        }
+    }
     let mut found = EffectiveManifests {
         manifests,
         overlaid,

@@ -138,6 +138,8 @@ pub struct SavedKeys {
     pub keys: BTreeSet<Identity>,
     /// The groups whose present genesis record is backed up.
     pub genesis: BTreeSet<GroupName>,
+    /// The names of the backed-up Secrets with irreplaceable keys, including those that users have provided.
+    pub secrets: BTreeSet<String>,
 }
 
 /// The reason why a running node could not start again properly if it were stopped.

@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::ConsortiumBackup;
 use althing_operator::controller::backup;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::ConsortiumName;
-use althing_operator::plan::{FileContent, NamespacePlan};
+use althing_operator::plan::{FileContent, NamespacePlan, SavedKeys};
 use althing_operator::status::{ConditionType, ObjectRef};
 use althing_types::backup::BackupConfig;
 use althing_types::config::parse_node_config;
@@ -139,20 +139,45 @@ fn unusable_secret_refuses_an_edit_but_does_not_stop_an_accepted_spec() {
 }
 
 #[test]
-fn second_declaration_is_refused() {
+fn consortium_with_backups_shares_its_namespace_with_no_other() {
+    let with_second = |all: &Manifests, backup: Option<ConsortiumBackup>| {
+        changed(all, "trade", |namespace| {
+            let mut second = namespace.consortiums["trade"].clone();
+            second.metadata.name = Some("wine".to_owned());
+            second.spec.chain_id += 1;
+            second.spec.backup = backup;
+            namespace
+                .consortiums
+                .insert(ConsortiumName::new("wine").unwrap(), second);
+        })
+    };
     let all = declaring(&shared());
     let (mut edge, _) = running(&all);
-    let both = changed(&all, "trade", |namespace| {
-        let mut second = namespace.consortiums["trade"].clone();
-        second.metadata.name = Some("wine".to_owned());
-        second.spec.chain_id += 1;
-        namespace
-            .consortiums
-            .insert(ConsortiumName::new("wine").unwrap(), second);
-    });
-    let plan = edge.plan(&both, "trade", now());
-    assert_refused(&plan, "wine", "Consortium trade has it too");
-    assert!(config(&plan, "node-0").is_set());
+    for backup in [None, Some(shared())] {
+        let plan = edge.plan(&with_second(&all, backup), "trade", now());
+        assert_refused(&plan, "wine", "Consortium trade is here too");
+        assert!(config(&plan, "node-0").is_set());
+    }
+    let (mut edge, _) = running(&with_second(&sample(), None));
+    let plan = edge.plan(&with_second(&all, None), "trade", now());
+    assert_refused(&plan, "trade", "Consortium wine is here too");
+}
+
+#[test]
+fn users_key_reaches_a_node_only_after_its_backup() {
+    let all = declaring(&shared());
+    let own = json!({"gcs": {"bucket": "own"}, "credentialsSecretName": "google"});
+    let edited = with_node(&all, "node-3", json!({"target": own, "encryptionKeySecretName": "key"}));
+    for (before, saved, is_given) in [(&all, "other", false), (&all, "key", true), (&edited, "other", true)] {
+        let (mut edge, _) = running(before);
+        edge.observed.saved_keys = Some(SavedKeys {
+            secrets: [saved.to_owned()].into(),
+            ..SavedKeys::default()
+        });
+        let plan = edge.plan(&edited, "trade", now());
+        let mut given = plan.desired.secrets.values().flatten();
+        assert_eq!(given.any(|it| it.name == "key"), is_given);
+    }
 }
 
 #[test]

@@ -10,6 +10,7 @@ fn back_up(edge: &mut MemoryEdge) {
         admits_new: true,
         keys: edge.observed.identities.keys().cloned().collect(),
         genesis: edge.observed.genesis.keys().cloned().collect(),
+        ..SavedKeys::default()
     });
 }
 

@@ -89,11 +89,16 @@ impl Reconciliation<'_> {
             // The old state is dropped first, because each holds a copy of the responses.
             let secret_faults = std::mem::take(&mut state.observed.secret_faults);
             let account_faults = std::mem::take(&mut state.observed.account_faults);
+            let is_backup_declared = state.observed.saved_keys.is_some();
             drop(state);
             state = self.read_state(&objects, manifests, now).await?;
             // Keep the Secret faults of rejected specs, so that those Secrets are checked again too.
             state.observed.secret_faults.extend(secret_faults);
             state.observed.account_faults.extend(account_faults);
+            // New keys also wait for a `spec.backup` that is part of a rejected spec.
+            if is_backup_declared {
+                state.observed.saved_keys.get_or_insert_default();
+            }
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = in_force.manifests {

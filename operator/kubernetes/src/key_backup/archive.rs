@@ -194,8 +194,8 @@ impl Item {
         self.data.contains_key(names::BUNDLE_FILE) || self.data.contains_key(names::ATTESTATIONS_FILE)
     }
 
-    /// Returns the entries and annotations whose change needs a new backup. A checkpoint counts only by its existence,
-    /// because it moves with the chain.
+    /// Returns the entries and annotations whose change needs a new backup. A checkpoint counts only by its existence
+    /// and its latest recovery, because it moves with the chain.
     pub(super) fn significant_data(&self) -> [BTreeMap<String, String>; 2] {
         let mut item = self.clone();
         item.keep_only_membership();
@@ -204,7 +204,9 @@ impl Item {
         }
         item.data.retain(|file, text| {
             if file.ends_with(".checkpoint") {
-                text.clear();
+                let parsed: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+                let latest = parsed["checkpoint"]["recoveries"].as_array().and_then(|it| it.last());
+                *text = latest.map(ToString::to_string).unwrap_or_default();
                 return true;
             }
             !is_checkpoint_record(file)

@@ -42,10 +42,12 @@ pub(crate) fn saved_keys(objects: &NamespaceObjects, locations: &Locations, obse
         .iter()
         .filter(|(_, it)| is_saved(Kind::Secret.title(&it.secret)));
     let genesis = observed.genesis.keys().filter(|it| is_saved(genesis_title(it)));
+    let secrets = record.saved().keys().filter_map(|it| it.strip_prefix("Secret/"));
     SavedKeys {
         admits_new: record.uid == entry.uid && !record.is_behind(),
         keys: keys.map(|(identity, _)| identity.clone()).collect(),
         genesis: genesis.cloned().collect(),
+        secrets: secrets.map(str::to_owned).collect(),
     }
 }
 
@@ -128,6 +130,10 @@ mod tests {
         config["data"]["group.1.checkpoint"] = json!("block 2");
         config["data"]["nodes.json"] = json!("other peers");
         assert_eq!(summary(&spec, &config), first);
+        let mut recovered = config.clone();
+        let file = json!({"checkpoint": {"recoveries": [{"height": 2}]}});
+        recovered["data"]["group.1.checkpoint"] = json!(file.to_string());
+        assert_ne!(summary(&spec, &recovered), first);
         config["data"]["group.9.genesis"] = json!("joined");
         let joined = summary(&spec, &config);
         assert_ne!(joined, first);

@@ -10,7 +10,7 @@ use super::{NodeForm, OwnNodeSpec, ValidatedNode, store};
 use crate::controller::agency::{AgencyFacts, Orders};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate, Issuer};
 use crate::controller::key::{self, KeyEvidence};
-use crate::controller::{Context, Hold, Outcome, backup, edition, inherited};
+use crate::controller::{Context, Hold, Outcome, backup, edition, inherited, key_backup};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
 use crate::plan::{Endpoint, GivenSecret, Identity, SecretLabel};
@@ -198,13 +198,17 @@ pub fn plan(
         return Err(Hold::field("spec.encryption", found, "vault.auth.tokenSecretName"));
     }
     let listener = listener.transpose()?;
+    let store = store::plan(ctx, &node.name, &spec.storage)?;
+    for secret in &secrets {
+        key_backup::check_secret(ctx, &node.name, secret)?;
+    }
     Ok(facts(Some(OwnNode {
         certificate,
         agency_certificate: agency.certificate.clone(),
         listener,
         channel: channel?,
         endpoint,
-        store: store::plan(ctx, &node.name, &spec.storage)?,
+        store,
         secrets,
         spec,
     })))

@@ -1,13 +1,14 @@
 //! `spec.recovery` against the recoveries that the chain has recorded.
 
 use althing_operator::genesis::GenesisDocument;
+use althing_operator::plan::FileRef;
 use althing_operator::recovery::digest;
 use althing_operator::status::{ConditionType, Reason};
 use althing_types::recovery::render_recovery;
-use althing_types::{B256, Recovery};
+use althing_types::{B256, Checkpoint, CheckpointFile, Recovery};
 
 use super::{Fixture, group, status};
-use crate::support::changed;
+use crate::support::{changed, node};
 
 /// A document that keeps the sealers, and the block that records it.
 fn recover(fixture: &mut Fixture) -> Recovery {
@@ -49,4 +50,32 @@ fn manifest_must_have_the_newest_recovery_or_list_it() {
     assert_eq!(documents.map(|it| is_missed(&mut fixture, it)), [true, false, false]);
     fixture.publish_reports();
     assert_eq!(documents.map(|it| is_missed(&mut fixture, it)), [true, true, false]);
+}
+
+#[test]
+fn restored_namespace_keeps_a_recovery_once_a_checkpoint_records_it() {
+    let mut fixture = Fixture::new();
+    let first = recover(&mut fixture);
+    let second = recover(&mut fixture);
+    fixture.publish_reports();
+    assert!(!is_missed(&mut fixture, Some(&second)));
+    let accepted = fixture.plan().desired.accepted;
+    fixture.edge.observed.restore = Some("r-1".to_owned());
+    for (recorded, written, is_kept) in [(2, None, true), (2, Some(&first), true), (1, Some(&first), false)] {
+        let mut file = CheckpointFile::new(second.genesis);
+        file.checkpoint = Some(Checkpoint {
+            height: fixture.now.height,
+            hash: B256::repeat_byte(1),
+            unix_ms: 0,
+            sealers: fixture.chain.sealers(),
+            recoveries: fixture.chain.recoveries()[..recorded].to_vec(),
+        });
+        let at = FileRef {
+            node: node("node-0"),
+            path: CheckpointFile::name(second.group),
+        };
+        fixture.edge.observed.checkpoints = [(at, file)].into();
+        fixture.edge.observed.accepted.clone_from(&accepted);
+        assert_eq!(is_missed(&mut fixture, written), !is_kept);
+    }
 }
