@@ -83,7 +83,8 @@ pub struct ConsortiumSpec {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
     /// Backs up the namespace's keys before they are used, and the ledgers of its nodes on a schedule. A namespace
-    /// without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes.
+    /// without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes, and
+    /// only if the namespace has no other Consortium.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<ConsortiumBackup>,
     /// Completes the restore with this id, which `kubectl althing restore` prints. Keys that the restored backup lacks

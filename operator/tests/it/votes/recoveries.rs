@@ -8,7 +8,7 @@ use althing_types::recovery::render_recovery;
 use althing_types::{B256, Checkpoint, CheckpointFile, Recovery};
 
 use super::{Fixture, group, status};
-use crate::support::{changed, node};
+use crate::support::{changed, node, now};
 
 /// A document that keeps the sealers, and the block that records it.
 fn recover(fixture: &mut Fixture) -> Recovery {
@@ -75,7 +75,10 @@ fn restored_namespace_keeps_a_recovery_once_a_checkpoint_records_it() {
             path: CheckpointFile::name(second.group),
         };
         fixture.edge.observed.checkpoints = [(at, file)].into();
-        fixture.edge.observed.accepted.clone_from(&accepted);
-        assert_eq!(is_missed(&mut fixture, written), !is_kept);
+        let all = changed(&fixture.all, "trade", |namespace| {
+            namespace.groups.get_mut(&group()).unwrap().spec.recovery = written.map(render_recovery);
+        });
+        let plan = fixture.edge.plan(&all, "trade", now());
+        assert_eq!(plan.desired.accepted == accepted, is_kept);
     }
 }
