@@ -24,6 +24,9 @@ use crate::target::Target;
 
 /// The field manager of `spec.recovery`. Flux removes the fields of managers whose names begin with `kubectl`.
 const FIELD_MANAGER: &str = "althing-restore";
+/// How often the signing of a group's recovery is repeated. It queries the nodes again, and one that has just started may
+/// not answer, or not yet show in its metrics that it abstains.
+const SIGNING_RETRIES: u32 = 15;
 const MANUAL_RECOVERY: &str = "docs/operations/ledger-backups.md#a-whole-group-returns";
 
 /// The state in which the command leaves a group.
@@ -63,6 +66,7 @@ pub(super) async fn recover(
     let client = StatusClient::new(Arc::<ClusterBackend>::clone(&backend));
     let mut wait = Wait::new(timeout);
     let mut outcomes = BTreeMap::new();
+    let mut retries = BTreeMap::<GroupName, u32>::new();
     loop {
         let manifests = backend.applied().await?;
         ensure!(
@@ -97,6 +101,7 @@ pub(super) async fn recover(
                         sealers.join(","),
                         agencies.join(" --as ")
                     );
+                    let retried = retries.entry(name.clone()).or_default();
                     match Box::pin(sign_restored(&*backend, name, sealers, agencies)).await {
                         // GitOps would put the earlier document back.
                         Ok(document) if installed.is_some() => Outcome::stalled(format!(
@@ -106,6 +111,11 @@ pub(super) async fn recover(
                         Ok(document) => {
                             Box::pin(install(&backend, name, &document)).await?;
                             waiting.push((name, "its nodes have yet to read spec.recovery".to_owned()));
+                            continue;
+                        }
+                        Err(error) if *retried < SIGNING_RETRIES => {
+                            *retried += 1;
+                            waiting.push((name, describe_error(&error)));
                             continue;
                         }
                         Err(error) => Outcome::stalled(format!(

@@ -168,9 +168,14 @@ impl Writer {
 
     /// Deletes an object that [`Self::create_unwatched`] has created. Succeeds if the object is already gone.
     pub async fn delete_unwatched(&self, namespace: &str, target: &Target, name: &str) -> Result<(), WriteError> {
+        let found = self.read::<PartialObjectMeta>(namespace, &target.resource, name);
+        let Some(found) = found.await? else { return Ok(()) };
         let what = format!("delete {} {name}", target.resource.kind);
         let api = self.api(namespace, target);
-        let parameters = DeleteParams::background();
+        let parameters = DeleteParams::background().preconditions(Preconditions {
+            uid: found.metadata.uid,
+            resource_version: found.metadata.resource_version,
+        });
         match self
             .send(namespace, &what, &Value::Null, api.delete(name, &parameters))
             .await?
