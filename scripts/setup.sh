@@ -18,6 +18,8 @@
 #   scripts/setup.sh mongodb   the MongoDB that tests start as a store
 #   scripts/setup.sh vault     the Vault that wraps the data key of an encrypted node
 #   scripts/setup.sh seaweedfs the S3 server that tests back ledgers up to
+#   scripts/setup.sh azurite   the emulator of Azure Blob Storage
+#   scripts/setup.sh fake-gcs  the emulator of Google Cloud Storage
 #   scripts/setup.sh helm4     the Helm that packages charts
 #   scripts/setup.sh images    what packs images
 #   scripts/setup.sh helm3     the Helm before the current one
@@ -351,6 +353,8 @@ for part in "$@"; do
     mongodb) step 'MongoDB' conda_program mongodb mongod mongos ;;
     vault) step 'Vault' conda_program vault vault ;;
     seaweedfs) step 'SeaweedFS' conda_program seaweedfs weed ;;
+    azurite) step 'npm packages (Azurite)' npm_packages azurite ;;
+    fake-gcs) step 'fake-gcs-server (the first time takes some minutes)' fake_gcs ;;
     clients) clients ;;
     browser) browser ;;
     npm) npm_only ;;
@@ -375,7 +379,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, seaweedfs, images, gitops, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

@@ -12,6 +12,7 @@ use clap::{Parser, Subcommand};
 
 use crate::admin::AdminError;
 use crate::commands::backup;
+use crate::commands::key_backup;
 use crate::commands::verify;
 use crate::files::NodeFiles;
 use crate::os::one_line::one_line;
@@ -41,6 +42,9 @@ enum Mode {
     VerifyStore(verify::Options),
     /// Make, list, check or restore the backups of the node's ledgers; `althing backup` and `althing restore` start this
     Backup(backup::Options),
+    /// List, upload or download the backups of a namespace's keys; the operator and `kubectl althing restore` start this
+    #[command(subcommand)]
+    KeyBackup(key_backup::Action),
 }
 
 /// Parses the arguments, and runs a subcommand or else the node until SIGTERM. A start-up error is written as one line
@@ -54,6 +58,7 @@ pub fn main(release: Release) -> ExitCode {
             .map_err(Into::into),
         Some(Mode::VerifyStore(options)) => verify::run(&NodeFiles::new(&arguments.config), options),
         Some(Mode::Backup(options)) => backup::run(&NodeFiles::new(&arguments.config), options),
+        Some(Mode::KeyBackup(action)) => key_backup::run(action).map(|()| true),
         None => start(&arguments).map(|()| true),
     };
     match ended {

@@ -85,4 +85,6 @@ promtool() {
 
 kustomize_controller() { go_tools flux "$stripped" kustomize-controller=github.com/fluxcd/kustomize-controller; }
 
+fake_gcs() { go_tools fake-gcs "$stripped" fake-gcs=.; }
+
 kwok() { go_tools kwok "$stripped" kwok=sigs.k8s.io/kwok/cmd/kwok; }

@@ -7,6 +7,8 @@
 //!
 //! All calls block, also inside a tokio runtime. Dropping a server ends its processes and removes its data.
 
+mod azurite;
+mod gcs;
 mod mongo;
 mod postgres;
 mod process;
@@ -22,6 +24,8 @@ use parking_lot::Mutex;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
+pub use azurite::Azurite;
+pub use gcs::Gcs;
 use process::{Process, output};
 pub use s3::S3;
 pub use vault::Vault;

@@ -146,6 +146,13 @@ pub(crate) fn program(package: &str, name: &str) -> anyhow::Result<PathBuf> {
     found.with_context(|| format!("{name} is not installed; run scripts/setup.sh {package}"))
 }
 
+/// Returns a curl command that uses no proxy, and fails if the server answers with an error.
+pub(crate) fn curl() -> Command {
+    let mut command = Command::new("curl");
+    command.args(["-sS", "--fail-with-body", "--max-time", "30", "--noproxy", "*"]);
+    command
+}
+
 /// Runs a program to its end, and returns its output without the last line break.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<String> {
     let ended = command.stdin(Stdio::null()).output();

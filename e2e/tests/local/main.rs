@@ -32,6 +32,7 @@ mod listen;
 mod lists;
 mod load;
 mod membership;
+mod object_stores;
 mod permissions;
 mod positions;
 mod privacy;

@@ -1,20 +1,21 @@
 //! HTTP/1.1 requests whose responses are bounded in size.
 //!
 //! [`Client`] connects by URL and pools its connections. [`Connection`] uses a stream that the caller has opened, such as
-//! a port-forward. Both return the response whatever its status. Neither uses a proxy or follows a redirect, so
-//! credentials reach only the server that the caller has named.
+//! a port-forward. Both return the response whatever its status. Neither follows a redirect or takes a proxy from the
+//! environment, so credentials reach only the servers that the caller has named.
 
 use std::pin::pin;
 use std::time::Duration;
 
 use http_body_util::{BodyExt, Full};
-use hyper::Method;
 use hyper::body::{Body, Bytes};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{CONTENT_TYPE, HOST};
 use hyper::http::request::Builder;
+use hyper::{Method, Uri};
 pub use hyper::{Request, Response};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::legacy::{self, connect::HttpConnector};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use rustls::{ClientConfig, RootCertStore};
@@ -56,9 +57,18 @@ pub struct Limits {
 /// Clones share one pool of connections. These belong to the runtime that opened them, so use a client on one runtime only.
 #[derive(Clone, Debug)]
 pub struct Client<B = Full<Bytes>> {
-    pool: legacy::Client<HttpsConnector<HttpConnector>, B>,
+    pool: Pool<B>,
     timeout: Duration,
     response_bytes_max: usize,
+}
+
+type Connector = HttpsConnector<HttpConnector>;
+
+/// The connections of a [`Client`].
+#[derive(Clone, Debug)]
+enum Pool<B> {
+    Direct(Box<legacy::Client<Connector, B>>),
+    Proxied(Box<legacy::Client<HttpsConnector<Tunnel<Connector>>, B>>),
 }
 
 impl<B> Client<B>
@@ -67,19 +77,20 @@ where
 {
     /// Creates a client that uses `tls` for `https://` URLs, and no encryption for `http://` URLs.
     pub fn new(tls: ClientConfig, limits: Limits) -> Self {
-        let mut tcp = HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(limits.connect_timeout);
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(tcp);
+        let pool = pool_builder().build(connector(tls, limits));
+        Self::with_pool(Pool::Direct(Box::new(pool)), limits)
+    }
+
+    /// Like [`Client::new`], but opens every connection as a tunnel (`CONNECT`) through the HTTP proxy at `proxy`.
+    pub fn through_proxy(proxy: Uri, tls: ClientConfig, limits: Limits) -> Self {
+        let tunnel = Tunnel::new(proxy, connector(tls.clone(), limits));
+        let pool = pool_builder().build(with_tls(tunnel, tls));
+        Self::with_pool(Pool::Proxied(Box::new(pool)), limits)
+    }
+
+    fn with_pool(pool: Pool<B>, limits: Limits) -> Self {
         Self {
-            pool: legacy::Client::builder(TokioExecutor::new())
-                .pool_timer(TokioTimer::new())
-                .build(connector),
+            pool,
             timeout: limits.timeout,
             response_bytes_max: limits.response_bytes_max,
         }
@@ -98,8 +109,12 @@ where
 
     /// Sends a request to its URL, and reads the whole response within the client's limits.
     pub async fn send(&self, request: Request<B>) -> Result<Response<Bytes>, Error> {
+        let response = match &self.pool {
+            Pool::Direct(pool) => pool.request(request),
+            Pool::Proxied(pool) => pool.request(with_explicit_port(request)?),
+        };
         let exchange = async {
-            let (head, body) = self.pool.request(request).await?.into_parts();
+            let (head, body) = response.await?.into_parts();
             Ok(Response::from_parts(
                 head,
                 read_body(body, self.response_bytes_max).await?.into(),
@@ -109,6 +124,39 @@ where
             .await
             .map_err(|_| Error::TimedOut(self.timeout))?
     }
+}
+
+fn pool_builder() -> legacy::Builder {
+    let mut builder = legacy::Client::builder(TokioExecutor::new());
+    builder.pool_timer(TokioTimer::new());
+    builder
+}
+
+fn connector(tls: ClientConfig, limits: Limits) -> Connector {
+    let mut tcp = HttpConnector::new();
+    tcp.enforce_http(false);
+    tcp.set_nodelay(true);
+    tcp.set_connect_timeout(limits.connect_timeout);
+    with_tls(tcp, tls)
+}
+
+fn with_tls<C>(connector: C, tls: ClientConfig) -> HttpsConnector<C> {
+    HttpsConnectorBuilder::new()
+        .with_tls_config(tls)
+        .https_or_http()
+        .enable_http1()
+        .wrap_connector(connector)
+}
+
+/// Adds port 80 to an `http://` URL without a port, for which [`Tunnel`] would assume 443.
+fn with_explicit_port<B>(mut request: Request<B>) -> Result<Request<B>, hyper::http::Error> {
+    let uri = request.uri();
+    if let (Some("http"), Some(host), None) = (uri.scheme_str(), uri.host(), uri.port_u16()) {
+        let path = uri.path_and_query().map_or("/", |it| it.as_str());
+        let explicit: Uri = format!("http://{host}:80{path}").parse()?;
+        *request.uri_mut() = explicit;
+    }
+    Ok(request)
 }
 
 /// Completes a request: a POST of `body` as JSON, or a GET if there is no body.
@@ -255,6 +303,32 @@ mod tests {
                 Err(Error::TimedOut(_))
             ));
         }
+    }
+
+    async fn read_head(stream: &mut TcpStream) -> String {
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") {
+            head.push(stream.read_u8().await.unwrap().into());
+        }
+        head
+    }
+
+    #[tokio::test]
+    async fn tunnel_leads_to_port_80_and_keeps_the_host_header() {
+        let address = serve(|mut stream| async move {
+            assert!(read_head(&mut stream).await.starts_with("CONNECT store.invalid:80 "));
+            stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
+            assert_eq!(
+                read_head(&mut stream).await,
+                "GET /a?b HTTP/1.1\r\nhost: store.invalid\r\n\r\n"
+            );
+            stream.write_all(FITTING.as_bytes()).await.unwrap();
+        })
+        .await;
+        let proxy = format!("http://{address}").parse().unwrap();
+        let client = Client::through_proxy(proxy, tls::config(RootCertStore::empty(), None).unwrap(), LIMITS);
+        let request = json_request(Request::builder().uri("http://store.invalid/a?b"), None).unwrap();
+        assert_eq!(client.send(request).await.unwrap().body(), "four");
     }
 
     #[tokio::test]

@@ -1,4 +1,4 @@
-//! Reads and writes the objects of one ledger's backups in a *target*, a folder or an S3 bucket (spec/ledger.md 9).
+//! Reads and writes the objects of one ledger's backups in a *target*, a folder or a bucket (spec/ledger.md 9).
 //!
 //! ```text
 //! NODE/groupN-GENESIS/index/SERIES-NUMBER                a backup; number 0 is the full one, the others add blocks
@@ -18,9 +18,8 @@ use althing_ledger::{Cipher, format};
 use althing_replica::GroupSpec;
 use althing_types::backup::{BackupConfig, KEY_FILE};
 use althing_types::genesis::genesis_hash;
-use althing_types::text::{printable, shortened};
 use althing_types::{B256, GroupId};
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, ensure};
 use futures::{StreamExt, TryStreamExt};
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt};
@@ -30,13 +29,10 @@ use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
 use super::target::{self, OBJECT_BYTES_MAX};
-use crate::os::one_line::one_line;
 
 /// The minimum length of the backup encryption secret. The key is derived by plain hashing, so a memorable password
 /// could be guessed.
 const KEY_BYTES_MIN: usize = 32;
-/// The length to which error messages from the backup server are truncated, since they are untrusted.
-const ERROR_CHARS_MAX: usize = 500;
 /// The maximum number of objects that are listed from the backup storage. It is well above a year of one backup per
 /// minute.
 const LISTED_MAX: usize = 2_000_000;
@@ -132,20 +128,20 @@ pub(crate) struct SavedSnapshot {
     pub(crate) values: Range<u64>,
 }
 
-/// The backups found in a folder or S3 bucket: for each series (a full backup and its increments), the numbers of its
+/// The backups found in a folder or bucket: for each series (a full backup and its increments), the numbers of its
 /// backups in ascending order.
 pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
 
 type Paths = futures::stream::BoxStream<'static, object_store::Result<Path>>;
 
-/// Access to one ledger's encrypted backups in a folder or S3 bucket. Its methods block, and must not be called from an
+/// Access to one ledger's encrypted backups in a folder or bucket. Its methods block, and must not be called from an
 /// async runtime.
 pub(crate) struct Archive {
     store: Box<dyn ObjectStore>,
     cipher: Cipher,
     /// The path of this ledger's backups within the backup storage.
     folder: String,
-    /// The folder or `s3://` URL where the backups are stored, for messages.
+    /// The folder or URL where the backups are stored, for messages.
     target: String,
     pub(crate) stop: CancellationToken,
     /// The runtime that drives the object store's requests. It is `None` only during `drop`.
@@ -234,13 +230,9 @@ impl Archive {
     fn wait<T>(&self, call: impl Future<Output = object_store::Result<T>>) -> anyhow::Result<T> {
         let call = Box::pin(self.stop.run_until_cancelled(call));
         let ended = self.runtime.as_ref().and_then(|runtime| runtime.block_on(call));
-        ended.context("the group was stopped")?.map_err(|error| {
-            let text = printable(&shortened(&cause(&one_line(&error.into())), ERROR_CHARS_MAX));
-            anyhow!(
-                "the target {} failed: {text}; check its address, credentials and free space",
-                self.target
-            )
-        })
+        ended
+            .context("the group was stopped")?
+            .map_err(|error| target::failure(&self.target, error))
     }
 
     pub(crate) fn list(&self) -> anyhow::Result<Listing> {
@@ -412,34 +404,4 @@ fn stored_name(object: &str, attempt: B256) -> String {
 
 fn context(object: &str, attempt: B256) -> Vec<u8> {
     [attempt.as_slice(), object.as_bytes()].concat()
-}
-
-/// Extracts the cause from an object store's error message, dropping the request URL and the surrounding S3 XML.
-fn cause(text: &str) -> String {
-    let element = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
-    if let Some(code) = element("Code") {
-        return element("Message").map_or_else(|| code.to_owned(), |message| format!("{code}: {message}"));
-    }
-    let request = text
-        .split_once("Error performing ")
-        .and_then(|it| it.1.split_once(" - "));
-    request.map_or(text, |it| it.1).to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn error_of_a_target_is_cut_down_to_its_cause() {
-        let of = |rest| {
-            cause(&format!(
-                "Generic S3 error: Error performing GET http://s3/b?list-type=2 in 1ms - {rest}"
-            ))
-        };
-        let xml = "403 Forbidden: <?xml?><Error><Code>AccessDenied</Code><Message>No.</Message><Key>k</Key></Error>";
-        assert_eq!(of(xml), "AccessDenied: No.");
-        assert_eq!(of("Connection refused"), "Connection refused");
-        assert_eq!(cause("a - b: No space left"), "a - b: No space left");
-    }
 }

@@ -1,11 +1,11 @@
-//! Backs up ledgers to a *target* (a folder or an S3 bucket), and restores them (docs/operations/ledger-backups.md, ADR
+//! Backs up ledgers to a *target* (a folder or a bucket), and restores them (docs/operations/ledger-backups.md, ADR
 //! 0095).
 //!
 //! A *series* is a full backup followed by incremental backups that add newer blocks. Each backup consists of *parts*
 //! with the data, and an *index* that describes them.
 //!
 //! ```text
-//! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or S3
+//! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or a bucket
 //!                        └─▶ series (a source for the joiner) ─▶ restore ─▶ block.restoring ─▶ block
 //! ```
 //!
@@ -14,6 +14,7 @@
 //! order to succeed.
 
 pub(crate) mod archive;
+pub(crate) mod keys;
 mod lost;
 mod metrics;
 pub(crate) mod restore;
@@ -21,6 +22,7 @@ pub(crate) mod schedule;
 mod series;
 mod take;
 mod target;
+mod transport;
 
 use std::fs::{File, TryLockError};
 use std::path::Path;

@@ -40,7 +40,7 @@ const RETRY: Duration = Duration::from_secs(15);
 /// The backup status that is persisted in [`STATUS_FILE`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
-    /// The S3 endpoint and the backup target to which `status` applies.
+    /// The server and the backup target to which `status` applies.
     place: [String; 2],
     /// The time of the last successful backup, or else of the first attempt, in seconds since 1970. It survives
     /// restarts and changes of target, so that they do not reset the reported age.
@@ -83,7 +83,7 @@ impl Schedule {
         folder: PathBuf,
         may_be_forged: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<Self> {
-        let place = [&location.config.endpoint, &location.config.target].map(String::clone);
+        let place = location.config.place().map(str::to_owned);
         let worker = Worker {
             record: Arc::new(Mutex::new(Record::resume(read_record(&folder), place, unix_seconds()))),
             stop: CancellationToken::new(),
@@ -237,7 +237,7 @@ impl Worker {
 /// Returns the height of the last backup that this node wrote to the currently configured backup location, according to
 /// its local status file, or `None` if the file records none.
 pub(crate) fn last_written(folder: &Path, config: &althing_types::backup::BackupConfig) -> Option<u64> {
-    let record = read_record(folder).filter(|it| it.place == [config.endpoint.as_str(), config.target.as_str()])?;
+    let record = read_record(folder).filter(|it| it.place == config.place())?;
     Some(record.status.last_good?.height)
 }
 

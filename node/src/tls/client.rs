@@ -1,4 +1,4 @@
-//! The TLS client configuration for connections to S3 and Vault.
+//! The TLS client configuration for connections to object stores and Vault.
 
 use althing_client::tls;
 use anyhow::ensure;

@@ -11,7 +11,7 @@ pub const KEY_FILE: &str = "encryption-key";
 pub const ACCESS_KEY_FILE: &str = "access-key-id";
 /// The name of the file with the S3 secret access key.
 pub const SECRET_KEY_FILE: &str = "secret-access-key";
-/// The name of an optional PEM file with CA certificates that verify the S3 server, instead of the system's.
+/// The name of an optional PEM file with CA certificates that verify the server, instead of the system's.
 pub const CA_FILE: &str = "ca.crt";
 /// The default folder for the backup key and credentials (`[backup] secret_folder`).
 pub const SECRET_FOLDER: &str = "backup";
@@ -73,7 +73,7 @@ pub struct BackupConfig {
     pub server_side_encryption: bool,
     /// The KMS key for that, or empty for the server's own keys.
     pub kms_key_id: String,
-    /// The folder with the encryption key and the S3 credentials ([`SECRET_FILES`]).
+    /// The folder with the encryption key and the credentials ([`SECRET_FILES`]).
     pub secret_folder: String,
     pub interval_seconds: u64,
     pub full_interval_seconds: u64,
@@ -114,17 +114,46 @@ impl BackupConfig {
         !self.target.is_empty()
     }
 
-    /// Returns the S3 bucket and key prefix of the target, or `None` if the target is not an `s3://` URL.
+    /// Returns the provider of the target, or `None` if the target is a folder.
+    pub fn provider(&self) -> Option<Provider> {
+        match self.target.split_once("://")?.0 {
+            "s3" => Some(Provider::S3),
+            "azure" => Some(Provider::Azure),
+            "gs" => Some(Provider::Gcs),
+            _ => None,
+        }
+    }
+
+    /// Returns the bucket (in Azure, the container) and key prefix of the target, or `None` if the target is a folder.
     pub fn bucket(&self) -> Option<(&str, &str)> {
-        let path = self.target.strip_prefix("s3://")?;
+        self.provider()?;
+        let (_, path) = self.target.split_once("://")?;
         Some(path.split_once('/').unwrap_or((path, "")))
+    }
+
+    /// Returns what identifies the place of the backups: the server's URL or else the Azure account, and the target.
+    pub fn place(&self) -> [&str; 2] {
+        let server = if self.endpoint.is_empty() {
+            &self.account
+        } else {
+            &self.endpoint
+        };
+        [server.as_str(), self.target.as_str()]
     }
 }
 
-/// Returns the TCP port of an S3 endpoint URL. Without an explicit port, this is 80 for `http` and 443 otherwise.
+/// A kind of object store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Provider {
+    S3,
+    Azure,
+    Gcs,
+}
+
+/// Returns the TCP port of a URL. Without an explicit port, this is 80 for `http` and 443 otherwise.
 pub fn endpoint_port(endpoint: &str) -> u16 {
     let (scheme, rest) = endpoint.split_once("://").unwrap_or(("https", ""));
-    let named = rest.trim_end_matches('/').rsplit_once(':');
+    let named = rest.split('/').next().unwrap_or_default().rsplit_once(':');
     let usual = if scheme == "http" { 80 } else { 443 };
     named.and_then(|(_, port)| port.parse().ok()).unwrap_or(usual)
 }
@@ -160,5 +189,6 @@ mod tests {
     fn port_follows_the_endpoint() {
         let endpoints = ["", "http://s3.example.org/", "https://[::1]", "https://[::1]:8333/"];
         assert_eq!(endpoints.map(endpoint_port), [443, 80, 443, 8333]);
+        assert_eq!(endpoint_port("http://blob:10000/account"), 10_000);
     }
 }

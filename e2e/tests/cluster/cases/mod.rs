@@ -51,6 +51,7 @@ mod votes;
 mod waiting;
 mod web;
 mod web_forms;
+mod workload_identity;
 mod year;
 
 use althing_e2e::cluster::NamedCase;
@@ -163,6 +164,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(placement::node_runs_with_the_ids_that_openshift_assigns),
         case!(placement::sealers_wait_for_a_machine_and_work_with_narrow_egress),
         case!(platform::node_runs_when_policies_demand_labels),
+        case!(workload_identity::node_backs_up_with_a_role_and_its_projected_token),
         case!(tenants::foreign_objects_are_refused_until_they_consent),
         case!(tenants::guarded_fields_need_a_second_right),
         case!(tenants::neighbour_is_served_when_a_budget_is_exceeded),

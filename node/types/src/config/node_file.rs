@@ -249,9 +249,18 @@ fn encryption(s: &mut SectionVisitor<'_>, c: &mut EncryptionConfig) -> Rows {
 
 #[rustfmt::skip]
 fn backup(s: &mut SectionVisitor<'_>, c: &mut BackupConfig) -> Rows {
-    s.text("target", &mut c.target, "A folder, or `s3://BUCKET/PREFIX`, for backups of the ledgers. A group without a ledger is restored from there.")?;
-    s.text("endpoint", &mut c.endpoint, "The URL of the S3 server. Without it, Amazon's.")?;
-    s.text("region", &mut c.region, "The region of the bucket.")?;
+    s.text("target", &mut c.target, "A folder, `s3://BUCKET/PREFIX`, `azure://CONTAINER/PREFIX` or `gs://BUCKET/PREFIX`, for backups of the ledgers. A group without a ledger is restored from there.")?;
+    s.text("endpoint", &mut c.endpoint, "The URL of the server. Without it, the provider's own.")?;
+    s.text("region", &mut c.region, "The region of the S3 bucket.")?;
+    s.text("account", &mut c.account, "The Azure storage account.")?;
+    s.text("proxy", &mut c.proxy, "The URL of an HTTP proxy through which the server is reached.")?;
+    s.value("workload_identity", &mut c.workload_identity, boolean(), "Use the identity of the pod or machine instead of static credentials.")?;
+    s.text("role_arn", &mut c.role_arn, "With `workload_identity`, the S3 role to assume with the file `token` in the secret folder.")?;
+    s.text("sts_endpoint", &mut c.sts_endpoint, "The URL at which the S3 role is assumed. Without it, Amazon's.")?;
+    s.text("client_id", &mut c.client_id, "With `workload_identity`, the Azure identity to sign in as with the file `token` in the secret folder.")?;
+    s.text("tenant_id", &mut c.tenant_id, "The Microsoft Entra tenant of `client_id`.")?;
+    s.value("server_side_encryption", &mut c.server_side_encryption, boolean(), "Ask the S3 server to encrypt each object too.")?;
+    s.text("kms_key_id", &mut c.kms_key_id, "The KMS key with which the S3 server encrypts. Without it, the server's own keys.")?;
     s.text("secret_folder", &mut c.secret_folder, "The folder with `encryption-key` and the credentials.")?;
     s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups.")?;
     s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The others hold only new blocks.")?;

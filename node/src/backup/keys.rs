@@ -1,0 +1,191 @@
+//! Lists, uploads and downloads the backups of a namespace's keys. The operator has encrypted them, so they are opaque
+//! here. No backup is ever overwritten or deleted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_types::backup::BackupConfig;
+use althing_types::key_backup::{BYTES_MAX, KEYS_FOLDER, KeyBackupId, KeyBackups, ORIGINS_MAX};
+use anyhow::{Context, bail, ensure};
+use bytes::Bytes;
+use futures::TryStreamExt;
+use object_store::path::Path;
+use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode};
+
+use super::target;
+
+/// The maximum number of objects in the folder of key backups.
+const LISTED_MAX: usize = 200_000;
+
+/// The key backups in one target.
+pub(crate) struct KeyStore {
+    store: Box<dyn ObjectStore>,
+    /// The URL of their folder, for messages.
+    folder: String,
+}
+
+impl KeyStore {
+    /// Opens a target. Relative paths in `config` are resolved against the working directory.
+    pub(crate) fn open(config: &BackupConfig) -> anyhow::Result<Self> {
+        ensure!(config.is_set(), "the settings name no target");
+        let store = target::connect(config, std::path::Path::new("."));
+        Ok(Self {
+            store: store.with_context(|| format!("the target {}", config.target))?,
+            folder: format!("{}/{KEYS_FOLDER}", config.target.trim_end_matches('/')),
+        })
+    }
+
+    /// Returns the newest backup of each origin. Fails rather than leave out an origin.
+    pub(crate) async fn list(&self) -> anyhow::Result<KeyBackups> {
+        let mut newest = BTreeMap::new();
+        for id in self.all().await? {
+            newest.insert(id.origin.clone(), id);
+        }
+        ensure!(
+            newest.len() <= ORIGINS_MAX,
+            "{} has the key backups of {} namespaces; move those of the others away",
+            self.folder,
+            newest.len()
+        );
+        Ok(KeyBackups {
+            newest: newest.into_values().collect(),
+        })
+    }
+
+    /// Returns the newest backup. Fails unless the target has backups of exactly one origin.
+    pub(crate) async fn newest(&self) -> anyhow::Result<KeyBackupId> {
+        let folder = &self.folder;
+        match self.list().await?.newest.as_slice() {
+            [] => bail!("{folder} has no key backup; check the bucket and prefix in spec.backup.target"),
+            [only] => Ok(only.clone()),
+            several => {
+                let names: Vec<_> = several.iter().map(KeyBackupId::file_name).collect();
+                bail!(
+                    "{folder} has the key backups of several namespaces; choose one of {}",
+                    names.join(", ")
+                )
+            }
+        }
+    }
+
+    /// Uploads a backup unless it exists, and checks that the target then has exactly these bytes under its name.
+    pub(crate) async fn put(&self, id: &KeyBackupId, bytes: Bytes) -> anyhow::Result<()> {
+        let folder = &self.folder;
+        let all = self.all().await?;
+        ensure!(
+            all.is_empty() || all.iter().any(|it| it.origin == id.origin),
+            "{folder} has the key backups of another namespace; restore them, or give this namespace its own prefix"
+        );
+        // Some servers ignore the condition of `PutMode::Create`, so the listing is checked too.
+        if !all.contains(id) {
+            match self
+                .store
+                .put_opts(&path(id), bytes.clone().into(), PutMode::Create.into())
+                .await
+            {
+                Ok(_) | Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {}
+                Err(error) => return Err(self.failure(error)),
+            }
+        }
+        ensure!(
+            self.get(id).await? == bytes,
+            "{folder}/{} exists with other content; make sure that no copy of this namespace writes to the same target",
+            id.file_name()
+        );
+        Ok(())
+    }
+
+    /// Downloads a backup.
+    pub(crate) async fn get(&self, id: &KeyBackupId) -> anyhow::Result<Bytes> {
+        let shown = format!("{}/{}", self.folder, id.file_name());
+        let found = match self.store.get(&path(id)).await {
+            Ok(found) => found,
+            Err(Error::NotFound { .. }) => bail!("{shown} is missing; check the name and spec.backup.target"),
+            Err(error) => return Err(self.failure(error)),
+        };
+        ensure!(
+            found.meta.size <= BYTES_MAX as u64,
+            "{shown} has more than {BYTES_MAX} bytes, so it is no key backup; move it away"
+        );
+        found.bytes().await.map_err(|error| self.failure(error))
+    }
+
+    /// Lists all backups. Objects with other names, or in subfolders, are ignored.
+    async fn all(&self) -> anyhow::Result<BTreeSet<KeyBackupId>> {
+        let mut objects = self.store.list(Some(&Path::from(KEYS_FOLDER)));
+        let mut all = BTreeSet::new();
+        for _ in 0..LISTED_MAX {
+            let Some(object) = objects.try_next().await.map_err(|error| self.failure(error))? else {
+                return Ok(all);
+            };
+            let id = object.location.filename().and_then(KeyBackupId::parse);
+            all.extend(id.filter(|id| path(id) == object.location));
+        }
+        bail!("{} has {LISTED_MAX} objects or more; delete the oldest", self.folder)
+    }
+
+    fn failure(&self, error: Error) -> anyhow::Error {
+        target::failure(&self.folder, error)
+    }
+}
+
+fn path(id: &KeyBackupId) -> Path {
+    Path::from(format!("{KEYS_FOLDER}/{}", id.file_name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use tempfile::TempDir;
+
+    use super::*;
+
+    fn id(origin: usize, number: u32) -> KeyBackupId {
+        KeyBackupId {
+            origin: format!("{origin:032x}"),
+            number,
+        }
+    }
+
+    fn empty() -> (TempDir, KeyStore) {
+        let folder = tempfile::tempdir().unwrap();
+        let config = BackupConfig {
+            target: folder.path().display().to_string(),
+            ..BackupConfig::default()
+        };
+        (folder, KeyStore::open(&config).unwrap())
+    }
+
+    #[tokio::test]
+    async fn upload_neither_overwrites_nor_joins_another_origin() {
+        let (_folder, keys) = empty();
+        for number in [10, 9, 10] {
+            keys.put(&id(1, number), "first".into()).await.unwrap();
+        }
+        for (refused, words) in [(id(1, 10), "other content"), (id(2, 11), "another namespace")] {
+            let error = keys.put(&refused, "second".into()).await.unwrap_err();
+            assert!(error.to_string().contains(words), "{error}");
+        }
+        assert_eq!(keys.newest().await.unwrap(), id(1, 10));
+        assert_eq!(keys.get(&id(1, 10)).await.unwrap(), "first");
+    }
+
+    #[tokio::test]
+    async fn objects_that_somebody_else_wrote_are_never_chosen_silently() {
+        let (_folder, keys) = empty();
+        let aside = Path::from(format!("{KEYS_FOLDER}/old/{}", id(0, 1).file_name()));
+        keys.store.put(&aside, "x".into()).await.unwrap();
+        assert!(keys.list().await.unwrap().newest.is_empty());
+
+        for origin in 1..=ORIGINS_MAX {
+            keys.store.put(&path(&id(origin, 1)), "x".into()).await.unwrap();
+        }
+        let error = keys.newest().await.unwrap_err();
+        assert!(error.to_string().contains(&id(2, 1).file_name()), "{error}");
+
+        keys.store
+            .put(&path(&id(0, 1)), vec![0_u8; BYTES_MAX + 1].into())
+            .await
+            .unwrap();
+        assert!(keys.list().await.is_err());
+        assert!(keys.get(&id(0, 1)).await.is_err());
+    }
+}
