@@ -37,8 +37,8 @@ pub use bridge::{
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use consortium::{
-    Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus,
-    ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
+    Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus, ManagedRegistrar,
+    REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
 pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
 pub use genesis_account::GenesisAccount;

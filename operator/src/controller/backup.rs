@@ -89,7 +89,8 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
     let accepted = ctx.observed.accepted.get(&object);
     // In a lost namespace, another Consortium could be applied first, and would get new keys instead of waiting for the restore.
     let shared = |other: &ConsortiumName| {
-        let text = format!("a Consortium with spec.backup needs a namespace of its own, but Consortium {other} is here too");
+        let text =
+            format!("a Consortium with spec.backup needs a namespace of its own, but Consortium {other} is here too");
         Hold::stalled(Reason::InvalidSpec, text)
     };
     let Some(backup) = &spec.backup else {

@@ -6,11 +6,11 @@
 //! has just issued, and that was never used.
 
 mod age;
-pub(crate) mod ledger_pods;
-mod rehearse;
 mod download;
 mod groups;
+pub(crate) mod ledger_pods;
 mod pod;
+mod rehearse;
 mod wait;
 
 use std::collections::BTreeMap;

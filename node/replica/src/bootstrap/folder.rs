@@ -133,7 +133,12 @@ pub(super) fn place_restored(
 /// Unless `keeps_votes` is set, the vote log is moved first, so that an outdated log is never paired with the new
 /// ledger. The new ledger is marked as complete before the old one leaves, because a node without either would restore
 /// its newest backup instead of the chosen height.
-fn restore_renames(files: &dyn FileSystem, group: &Path, replaced: &Path, keeps_votes: bool) -> Vec<(PathBuf, PathBuf)> {
+fn restore_renames(
+    files: &dyn FileSystem,
+    group: &Path,
+    replaced: &Path,
+    keeps_votes: bool,
+) -> Vec<(PathBuf, PathBuf)> {
     let aside = |name: &str| Some((group.join(name), replaced.join(name))).filter(|(from, _)| files.exists(from));
     let renames = [
         aside(VOTES_FILE).filter(|_| !keeps_votes),
