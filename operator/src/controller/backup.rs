@@ -161,8 +161,16 @@ pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
         let found = format!("the folder {folder}, which no pod has");
         return Err(Hold::field("spec.backup.target", found, "s3, azure or gcs"));
     }
+    let config = target_config(target)?;
+    let has_role = token_audience(&config).is_some();
+    // Azure's and Google's tokens work for whoever receives them, and a metadata server may issue those of the machine.
+    let sends_token = target.s3.is_none() && target.credentials_secret_name.is_none() && !has_role;
+    if sends_token && (!config.endpoint.is_empty() || target.ca_secret_name.is_some()) {
+        let found = "an endpoint or caSecretName, through which another server could obtain the pod's cloud identity";
+        let accepted = "these fields with credentialsSecretName or azure.clientId, or in the Consortium's target";
+        return Err(Hold::field("spec.backup.target", found, accepted));
+    }
     // Without a role, the pod could get its machine's identity. Its default account may be meant for the Consortium's target.
-    let has_role = token_audience(&target_config(target)?).is_some();
     let is_shared = declared(manifests)
         .is_some_and(|(_, it)| it.target.credentials_secret_name.is_none() && it.service_account_name.is_none());
     let names_identity = target.credentials_secret_name.is_some() || spec.service_account_name.is_some();

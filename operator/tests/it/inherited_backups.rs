@@ -214,3 +214,23 @@ fn identity_for_the_consortiums_target_is_used_for_no_other_server() {
     });
     assert_refused(&edge.plan(&with_vault, "trade", now()), "node-0", "log in to Vault");
 }
+
+#[test]
+fn node_cannot_send_a_metadata_servers_token_to_another_server() {
+    let (mut edge, _) = running(&sample());
+    for target in [
+        json!({"gcs": {"bucket": "own", "endpoint": "https://example.org"}}),
+        json!({"azure": {"account": "own", "container": "own"}, "proxy": "http://example.org", "caSecretName": "ca"}),
+    ] {
+        let all = with_node(
+            &sample(),
+            "node-0",
+            json!({"target": target, "encryptionKeySecretName": "key"}),
+        );
+        assert_refused(
+            &edge.plan(&all, "trade", now()),
+            "node-0",
+            "another server could obtain",
+        );
+    }
+}

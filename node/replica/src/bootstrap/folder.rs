@@ -208,7 +208,7 @@ mod tests {
             files.rename(&from, &to).unwrap();
             assert!(!lacks_ledger(&*files, group.path()), "{}", to.display());
         }
-        assert!(group.path().join(LEDGER).join(RESTORING).exists());
-        assert!(replaced.path().join(LEDGER).join(LEDGER).exists());
+        assert!(files.exists(&group.path().join(LEDGER).join(RESTORING)));
+        assert!(files.exists(&replaced.path().join(LEDGER).join(LEDGER)));
     }
 }
