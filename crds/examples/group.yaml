@@ -26,8 +26,8 @@ spec:
     evmHash: Keccak256
     gasLimit: 300000000
     predeploys:
-    - multicall3
-    - create2
+    - Multicall3
+    - Create2
     sealers:
     - node-0
     - node-1

@@ -93,26 +93,10 @@ spec:
                     description: |-
                       The signature with which the agency vouches for the data in `external`. Required with `certificate`; a signing
                       request is confirmed by its fingerprint instead.
+                      The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                    maxLength: 4096
                     nullable: true
-                    properties:
-                      sequence:
-                        description: |-
-                          The version of the signed data, which increases with every change. A number below the last accepted one is
-                          refused.
-                        format: int64
-                        maximum: 9007199254740991.0
-                        minimum: 1.0
-                        type: integer
-                      signature:
-                        description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                        maxLength: 128
-                        minLength: 128
-                        pattern: ^[0-9a-f]{128}$
-                        type: string
-                    required:
-                    - sequence
-                    - signature
-                    type: object
+                    type: string
                   certificate:
                     description: The agency certificate in PEM.
                     maxLength: 16384
@@ -126,69 +110,14 @@ spec:
                     nullable: true
                     type: string
                   genesis:
-                    description: >-
-                      The genesis documents that the agency computed for the groups it shares with
-                      this namespace, each with its own signature.
+                    description: |-
+                      The genesis documents that the agency computed for the groups it shares with this namespace, each with its own signature.
+                      The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
                     items:
-                      description: The genesis of one group as an agency computed it.
-                      properties:
-                        attestation:
-                          description: The agency's signature over the group's name, the hash and the checkpoint.
-                          properties:
-                            sequence:
-                              description: |-
-                                The version of the signed data, which increases with every change. A number below the last accepted one is
-                                refused.
-                              format: int64
-                              maximum: 9007199254740991.0
-                              minimum: 1.0
-                              type: integer
-                            signature:
-                              description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                              maxLength: 128
-                              minLength: 128
-                              pattern: ^[0-9a-f]{128}$
-                              type: string
-                          required:
-                          - sequence
-                          - signature
-                          type: object
-                        checkpoint:
-                          description: |-
-                            A block that the agency's nodes have, in the JSON format of the file `group.N.checkpoint`. A new member derives
-                            its first trusted checkpoint from such blocks, and accepts only a ledger that contains that checkpoint.
-                          maxLength: 49152
-                          minLength: 2
-                          nullable: true
-                          type: string
-                        document:
-                          description: The canonical genesis document, used to report which field differs.
-                          maxLength: 65536
-                          minLength: 2
-                          nullable: true
-                          type: string
-                        group:
-                          description: The name of the Group.
-                          maxLength: 40
-                          minLength: 1
-                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                          type: string
-                        hash:
-                          description: The hash of the canonical genesis document, as `0x` and 64 hex digits.
-                          maxLength: 66
-                          minLength: 66
-                          pattern: ^0x[0-9a-f]{64}$
-                          type: string
-                      required:
-                      - attestation
-                      - group
-                      - hash
-                      type: object
+                      maxLength: 327680
+                      type: string
                     maxItems: 64
                     type: array
-                    x-kubernetes-list-map-keys:
-                    - group
-                    x-kubernetes-list-type: map
                   governanceAccount:
                     description: >-
                       The account with which the agency votes on the chain, as `0x` and 40 hex
@@ -200,149 +129,29 @@ spec:
                     type: string
                   governanceProof:
                     description: |-
-                      The governance account's signature over the agency's CA key, in hex, which proves that the account is the
+                      The governance account's signature over the agency's CA key, which proves that the account is the
                       agency's. Required with `attestation`.
-                    maxLength: 256
-                    minLength: 130
+                    maxLength: 4096
                     nullable: true
-                    pattern: ^[0-9a-f]+$
                     type: string
                   requests:
                     description: |-
                       The agency's signed requests for node roles or a seat on the governance committee, in groups where it cannot
                       vote itself. A committee member votes for a request only if its own Group manifest declares the same change.
+                      The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
                     items:
-                      description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
-                      properties:
-                        attestation:
-                          description: The agency's signature over these requests.
-                          properties:
-                            sequence:
-                              description: |-
-                                The version of the signed data, which increases with every change. A number below the last accepted one is
-                                refused.
-                              format: int64
-                              maximum: 9007199254740991.0
-                              minimum: 1.0
-                              type: integer
-                            signature:
-                              description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                              maxLength: 128
-                              minLength: 128
-                              pattern: ^[0-9a-f]{128}$
-                              type: string
-                          required:
-                          - sequence
-                          - signature
-                          type: object
-                        group:
-                          description: The name of the Group.
-                          maxLength: 40
-                          minLength: 1
-                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                          type: string
-                        members:
-                          description: >-
-                            The requested roles of the agency's nodes, in the format of
-                            `spec.agreed.members`.
-                          items:
-                            description: The role a node should have.
-                            properties:
-                              change:
-                                description: |-
-                                  The number of this change: the count of changes that the chain has applied to this node, plus one. The first
-                                  change has the number 1.
-                                format: int64
-                                maximum: 9007199254740991.0
-                                minimum: 1.0
-                                type: integer
-                              force:
-                                description: >-
-                                  Skips the liveness checks that protect the group's quorum. A forced change
-                                  always requires a person's approval.
-                                type: boolean
-                              node:
-                                description: The name of the Node in this namespace.
-                                maxLength: 40
-                                minLength: 1
-                                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                                type: string
-                              role:
-                                description: |-
-                                  The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
-                                  ledger, and a `Free` node is not a member of the group.
-                                enum:
-                                - Sealer
-                                - Observer
-                                - Free
-                                type: string
-                            required:
-                            - change
-                            - node
-                            - role
-                            type: object
-                          maxItems: 256
-                          type: array
-                          x-kubernetes-list-map-keys:
-                          - node
-                          x-kubernetes-list-type: map
-                        seat:
-                          description: The seat that the agency requests on the group's governance committee.
-                          nullable: true
-                          properties:
-                            change:
-                              description: |-
-                                The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
-                                change has the number 1.
-                              format: int64
-                              maximum: 9007199254740991.0
-                              minimum: 1.0
-                              type: integer
-                            weight:
-                              description: Voting weight of the requested committee seat.
-                              format: int32
-                              maximum: 1000000.0
-                              minimum: 1.0
-                              type: integer
-                          required:
-                          - change
-                          - weight
-                          type: object
-                      required:
-                      - attestation
-                      - group
-                      type: object
+                      maxLength: 65536
+                      type: string
                     maxItems: 64
                     type: array
-                    x-kubernetes-list-map-keys:
-                    - group
-                    x-kubernetes-list-type: map
                   trust:
                     description: |-
                       Digests of the certificates that all of the agency's nodes trust and present. A rollover of the chain (root)
                       certificate uses them to decide when it can proceed.
+                      The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                    maxLength: 4096
                     nullable: true
-                    properties:
-                      certificates:
-                        description: >-
-                          SHA-256 over the set of root CA certificates that the agency's nodes trust,
-                          `0x` and 64 hex digits.
-                        maxLength: 66
-                        minLength: 66
-                        pattern: ^0x[0-9a-f]{64}$
-                        type: string
-                      issuer:
-                        description: >-
-                          SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
-                          `0x` and 64 hex digits.
-                        maxLength: 66
-                        minLength: 66
-                        pattern: ^0x[0-9a-f]{64}$
-                        type: string
-                    required:
-                    - certificates
-                    - issuer
-                    type: object
+                    type: string
                 type: object
                 x-kubernetes-validations:
                 - message: certificate or certificateSigningRequest must be given
@@ -420,6 +229,14 @@ spec:
                           type: string
                         maxItems: 64
                         type: array
+                    type: object
+                  env:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Environment variables of the nodes' containers. The allowed names are `TOKIO_WORKER_THREADS`,
+                      `RAYON_NUM_THREADS`, `MIMALLOC_PURGE_DELAY` and `RUST_BACKTRACE`, and each value is a whole number.
+                    maxProperties: 32
                     type: object
                   imagePullSecrets:
                     description: Secrets with credentials for the registry of the image.
@@ -535,26 +352,10 @@ spec:
                 description: |-
                   The agency's signature over its public data. For an agency that is managed elsewhere, the latest signature that
                   the operator has accepted.
+                  The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                maxLength: 4096
                 nullable: true
-                properties:
-                  sequence:
-                    description: |-
-                      The version of the signed data, which increases with every change. A number below the last accepted one is
-                      refused.
-                    format: int64
-                    maximum: 9007199254740991.0
-                    minimum: 1.0
-                    type: integer
-                  signature:
-                    description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                    maxLength: 128
-                    minLength: 128
-                    pattern: ^[0-9a-f]{128}$
-                    type: string
-                required:
-                - sequence
-                - signature
-                type: object
+                type: string
               bundle:
                 description: |-
                   The sequence number of the agency's newest bundle, the signed certificates and addresses that nodes gossip to
@@ -657,8 +458,8 @@ spec:
                 nullable: true
                 type: string
               governanceProof:
-                description: The governance account's signature over the agency's CA key, in hex.
-                maxLength: 256
+                description: The governance account's signature over the agency's CA key.
+                maxLength: 4096
                 nullable: true
                 type: string
               keyHash:
@@ -686,107 +487,10 @@ spec:
                 description: |-
                   An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`
                   is `Peers`, they replace `spec.external.requests`.
+                  The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
                 items:
-                  description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
-                  properties:
-                    attestation:
-                      description: The agency's signature over these requests.
-                      properties:
-                        sequence:
-                          description: |-
-                            The version of the signed data, which increases with every change. A number below the last accepted one is
-                            refused.
-                          format: int64
-                          maximum: 9007199254740991.0
-                          minimum: 1.0
-                          type: integer
-                        signature:
-                          description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                          maxLength: 128
-                          minLength: 128
-                          pattern: ^[0-9a-f]{128}$
-                          type: string
-                      required:
-                      - sequence
-                      - signature
-                      type: object
-                    group:
-                      description: The name of the Group.
-                      maxLength: 40
-                      minLength: 1
-                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                      type: string
-                    members:
-                      description: >-
-                        The requested roles of the agency's nodes, in the format of
-                        `spec.agreed.members`.
-                      items:
-                        description: The role a node should have.
-                        properties:
-                          change:
-                            description: |-
-                              The number of this change: the count of changes that the chain has applied to this node, plus one. The first
-                              change has the number 1.
-                            format: int64
-                            maximum: 9007199254740991.0
-                            minimum: 1.0
-                            type: integer
-                          force:
-                            description: >-
-                              Skips the liveness checks that protect the group's quorum. A forced change
-                              always requires a person's approval.
-                            type: boolean
-                          node:
-                            description: The name of the Node in this namespace.
-                            maxLength: 40
-                            minLength: 1
-                            pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                            type: string
-                          role:
-                            description: |-
-                              The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
-                              ledger, and a `Free` node is not a member of the group.
-                            enum:
-                            - Sealer
-                            - Observer
-                            - Free
-                            type: string
-                        required:
-                        - change
-                        - node
-                        - role
-                        type: object
-                      maxItems: 256
-                      type: array
-                      x-kubernetes-list-map-keys:
-                      - node
-                      x-kubernetes-list-type: map
-                    seat:
-                      description: The seat that the agency requests on the group's governance committee.
-                      nullable: true
-                      properties:
-                        change:
-                          description: |-
-                            The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
-                            change has the number 1.
-                          format: int64
-                          maximum: 9007199254740991.0
-                          minimum: 1.0
-                          type: integer
-                        weight:
-                          description: Voting weight of the requested committee seat.
-                          format: int32
-                          maximum: 1000000.0
-                          minimum: 1.0
-                          type: integer
-                      required:
-                      - change
-                      - weight
-                      type: object
-                  required:
-                  - attestation
-                  - group
-                  type: object
+                  maxLength: 65536
+                  type: string
                 maxItems: 64
                 type: array
               source:
@@ -803,28 +507,10 @@ spec:
                 description: |-
                   For an agency that is managed in this namespace: digests of the certificates that all of its running nodes trust
                   and present.
+                  The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                maxLength: 4096
                 nullable: true
-                properties:
-                  certificates:
-                    description: >-
-                      SHA-256 over the set of root CA certificates that the agency's nodes trust,
-                      `0x` and 64 hex digits.
-                    maxLength: 66
-                    minLength: 66
-                    pattern: ^0x[0-9a-f]{64}$
-                    type: string
-                  issuer:
-                    description: >-
-                      SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
-                      `0x` and 64 hex digits.
-                    maxLength: 66
-                    minLength: 66
-                    pattern: ^0x[0-9a-f]{64}$
-                    type: string
-                required:
-                - certificates
-                - issuer
-                type: object
+                type: string
             type: object
         required:
         - spec

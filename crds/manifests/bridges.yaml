@@ -57,6 +57,11 @@ spec:
               A token bridge between a foreign chain and a group, with one agent for each
               agency that signs.
             properties:
+              allowDelete:
+                description: |-
+                  Allows the deletion of a deployed Bridge, and the removal of `contracts`. Either stops the agents of this
+                  namespace, after which nobody may be able to withdraw.
+                type: boolean
               allowList:
                 description: |-
                   The accounts on the group's chain that may receive wrapped tokens for a deposit on the foreign chain. If unset,
@@ -143,7 +148,7 @@ spec:
                     type: string
                   finality:
                     description: |-
-                      The rule by which a block of the foreign chain counts as final. Defaults to the tag `finalized`. The blocks of a
+                      The rule by which a block of the foreign chain counts as final. Defaults to the tag `Finalized`. The blocks of a
                       group are final immediately.
                     nullable: true
                     properties:
@@ -156,11 +161,11 @@ spec:
                         type: integer
                       tag:
                         description: >-
-                          The JSON-RPC block tag, `finalized` or `safe`, up to which blocks count as
+                          The JSON-RPC block tag, `Finalized` or `Safe`, up to which blocks count as
                           final.
                         enum:
-                        - finalized
-                        - safe
+                        - Finalized
+                        - Safe
                         nullable: true
                         type: string
                     type: object

@@ -59,6 +59,276 @@ spec:
           spec:
             description: "The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust."
             properties:
+              backup:
+                description: |-
+                  Backs up the namespace's keys before they are used, and the ledgers of its nodes on a schedule. A namespace
+                  without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes, and
+                  only if the namespace has no other Consortium.
+                nullable: true
+                properties:
+                  recipients:
+                    description: >-
+                      The age public keys to which the keys are encrypted. A restore needs the
+                      private key of any one of them.
+                    items:
+                      maxLength: 2048
+                      pattern: ^age1[a-z0-9]+$
+                      type: string
+                    maxItems: 8
+                    minItems: 1
+                    type: array
+                  schedule:
+                    description: >-
+                      How often ledgers are backed up and verified. Keys are backed up at every
+                      change.
+                    nullable: true
+                    properties:
+                      every:
+                        description: The time between two backups, such as `15m`. Defaults to `1h`.
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        type: string
+                      fullEvery:
+                        description: >-
+                          The time between two full backups. The backups in between hold only new blocks.
+                          Defaults to `7d`.
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        type: string
+                      keep:
+                        description: >-
+                          The number of full backups to keep, each with its incremental backups. Defaults
+                          to 2.
+                        format: int32
+                        maximum: 1000.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                      verifyEvery:
+                        description: |-
+                          The time between two trial restores, each of which runs in a pod of its own. Defaults to `7d`. Ignored by `althing
+                          up`.
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        type: string
+                    type: object
+                  serviceAccountName:
+                    description: |-
+                      An existing ServiceAccount whose cloud identity may use the target. It applies to the backup pods, and to the
+                      nodes that use this target and name no account of their own. It needs the label `althing.dev/secret-of` with the
+                      value `consortium.NAME`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                  supersedes:
+                    description: |-
+                      The name of a key backup that is newer than this namespace, after which the operator may write further ones. Set it
+                      only when the condition `KeysBackedUp` asks for it. Later backups lack the keys that only this one has.
+                    maxLength: 47
+                    minLength: 47
+                    nullable: true
+                    pattern: ^[0-9a-f]{32}-[0-9]{10}[.]age$
+                    type: string
+                  target:
+                    description: |-
+                      Where the backups are stored: keys below `keys/`, and ledgers below `ledgers/`. Each namespace needs its own
+                      bucket or prefix.
+                    properties:
+                      azure:
+                        description: A container in Azure Blob Storage.
+                        nullable: true
+                        properties:
+                          account:
+                            description: The name of the storage account.
+                            maxLength: 24
+                            minLength: 3
+                            pattern: ^[a-z0-9]+$
+                            type: string
+                          clientId:
+                            description: |-
+                              The identity to sign in as with a token of the pod's ServiceAccount, whose audience is
+                              `api://AzureADTokenExchange`.
+                            maxLength: 36
+                            minLength: 36
+                            nullable: true
+                            pattern: ^[-0-9a-fA-F]+$
+                            type: string
+                          container:
+                            description: The name of an existing container.
+                            maxLength: 63
+                            minLength: 3
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: The URL of the account. Defaults to `https://ACCOUNT.blob.core.windows.net`.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                          prefix:
+                            description: The path below which the objects are stored, such as `ledger/trade`.
+                            maxLength: 400
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$
+                            type: string
+                          tenantId:
+                            description: The Microsoft Entra tenant of that identity.
+                            maxLength: 36
+                            minLength: 36
+                            nullable: true
+                            pattern: ^[-0-9a-fA-F]+$
+                            type: string
+                        required:
+                        - account
+                        - container
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "spec.backup.target.azure: set both clientId and tenantId, or neither"
+                          rule: has(self.clientId) == has(self.tenantId)
+                      caSecretName:
+                        description: >-
+                          The name of a Secret whose key `ca.crt` verifies the server, instead of the
+                          system's certificates.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      credentialsSecretName:
+                        description: |-
+                          The name of a Secret with static credentials: `access-key-id` and `secret-access-key` for S3, `account-key` or
+                          `sas-token` for Azure, and `service-account.json` for Google. They can change without a restart. Without this
+                          field, the pod's workload identity is used. On Kubernetes the Secret needs the label `althing.dev/secret-of`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      folder:
+                        description: The absolute path of an existing folder. Only for `althing up`.
+                        maxLength: 512
+                        minLength: 2
+                        nullable: true
+                        pattern: ^(/[-A-Za-z0-9_.]+)+/?$
+                        type: string
+                      gcs:
+                        description: A bucket in Google Cloud Storage.
+                        nullable: true
+                        properties:
+                          bucket:
+                            description: The name of an existing bucket.
+                            maxLength: 222
+                            minLength: 3
+                            pattern: ^[a-z0-9][-a-z0-9._]*$
+                            type: string
+                          endpoint:
+                            description: The URL of the server. Defaults to Google's.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                          prefix:
+                            description: The path below which the objects are stored, such as `ledger/trade`.
+                            maxLength: 400
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                      proxy:
+                        description: >-
+                          The URL of an HTTP proxy through which the server is reached, such as
+                          `http://proxy.example.org:3128`.
+                        maxLength: 300
+                        minLength: 8
+                        nullable: true
+                        pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                        type: string
+                      s3:
+                        description: A bucket in Amazon S3 or on a compatible server.
+                        nullable: true
+                        properties:
+                          bucket:
+                            description: The name of an existing bucket.
+                            maxLength: 222
+                            minLength: 3
+                            pattern: ^[a-z0-9][-a-z0-9._]*$
+                            type: string
+                          endpoint:
+                            description: The URL of the server. Defaults to Amazon's.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                          prefix:
+                            description: The path below which the objects are stored, such as `ledger/trade`.
+                            maxLength: 400
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$
+                            type: string
+                          region:
+                            description: The region of the bucket. Defaults to `us-east-1`.
+                            maxLength: 63
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-a-z0-9]+$
+                            type: string
+                          roleArn:
+                            description: >-
+                              A role to assume with a token of the pod's ServiceAccount, whose audience is
+                              `sts.amazonaws.com`.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-A-Za-z0-9_:/+=,.@]+$
+                            type: string
+                          serverSideEncryption:
+                            description: Asks the server to encrypt each object too, as some bucket policies require.
+                            nullable: true
+                            properties:
+                              kmsKeyId:
+                                description: The KMS key for SSE-KMS. Without it, the server uses its own keys (SSE-S3).
+                                maxLength: 2048
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[-A-Za-z0-9_:/+=,.@]+$
+                                type: string
+                            type: object
+                          stsEndpoint:
+                            description: >-
+                              The URL of the service that exchanges that token for credentials. Defaults to
+                              Amazon's.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "spec.backup.target: set exactly one of s3, azure, gcs and folder"
+                      rule: "[has(self.s3), has(self.azure), has(self.gcs), has(self.folder)].exists_one(set, set)"
+                required:
+                - recipients
+                - target
+                type: object
+                x-kubernetes-validations:
+                - message: "spec.backup.target.folder: a Consortium needs s3, azure or gcs"
+                  rule: "!has(self.target.folder)"
               chainId:
                 description: >-
                   The chain id, 1 to 274877906942, so that `chainId · 32768 + groupId` stays
@@ -69,9 +339,8 @@ spec:
                 type: integer
               completedRestore:
                 description: |-
-                  Completes the restore with this id, which `kubectl althing restore` prints. Set it after all manifests have been
-                  applied. Keys that are still missing are then generated, and Groups that are created later start at block 0. It
-                  has no effect on any other restore.
+                  Completes the restore with this id, which `kubectl althing restore` prints. Keys that the restored backup lacks
+                  are then generated. It has no effect on any other restore.
                 maxLength: 16
                 minLength: 1
                 nullable: true
@@ -300,6 +569,14 @@ spec:
                         maxItems: 64
                         type: array
                     type: object
+                  env:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Environment variables of the nodes' containers. The allowed names are `TOKIO_WORKER_THREADS`,
+                      `RAYON_NUM_THREADS`, `MIMALLOC_PURGE_DELAY` and `RUST_BACKTRACE`, and each value is a whole number.
+                    maxProperties: 32
+                    type: object
                   imagePullSecrets:
                     description: Secrets with credentials for the registry of the image.
                     items:
@@ -487,27 +764,14 @@ spec:
                 nullable: true
                 type: string
               completedRestore:
-                description: The namespace's last restore, once `spec.completedRestore` has named it.
+                description: The id of the namespace's last restore, once it is complete.
+                maxLength: 16
                 nullable: true
-                properties:
-                  id:
-                    description: The id of the restore.
-                    maxLength: 16
-                    type: string
-                  newGroupsAfter:
-                    description: >-
-                      Groups that are created after this time are new. All others may have had blocks
-                      before the restore.
-                    format: date-time
-                    type: string
-                required:
-                - id
-                - newGroupsAfter
-                type: object
+                type: string
               conditions:
                 description: |-
                   The conditions of the consortium. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
-                  RenewalNeeded and Suspended.
+                  RenewalNeeded, Suspended and KeysBackedUp.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -563,6 +827,27 @@ spec:
                 maxLength: 64
                 nullable: true
                 type: string
+              keyBackup:
+                description: The backups of the namespace's keys and records. Set if `spec.backup` is.
+                nullable: true
+                properties:
+                  image:
+                    description: The image of the pods that transfer the backups.
+                    maxLength: 1024
+                    type: string
+                  name:
+                    description: The name of the last confirmed backup, in the target's folder `keys/`.
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  time:
+                    description: The time at which that backup was taken.
+                    format: date-time
+                    nullable: true
+                    type: string
+                required:
+                - image
+                type: object
               observedGeneration:
                 description: The `metadata.generation` from which the operator computed this status.
                 format: int64

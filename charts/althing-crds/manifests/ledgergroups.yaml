@@ -181,11 +181,11 @@ spec:
                           minimum: 1.0
                           type: integer
                         permission:
-                          description: "The permission to change: `read` (query the group), `send` (send transactions) or `deploy` (create contracts)."
+                          description: "The permission to change: `Read` (query the group), `Send` (send transactions) or `Deploy` (create contracts)."
                           enum:
-                          - read
-                          - send
-                          - deploy
+                          - Read
+                          - Send
+                          - Deploy
                           type: string
                       required:
                       - allow
@@ -501,9 +501,9 @@ spec:
                     items:
                       description: Contracts a genesis may put into block 0.
                       enum:
-                      - multicall3
-                      - create2
-                      - erc1820
+                      - Multicall3
+                      - Create2
+                      - Erc1820
                       type: string
                     maxItems: 16
                     type: array
@@ -608,6 +608,16 @@ spec:
                       type: object
                     maxItems: 256
                     type: array
+                  allowDelete:
+                    description: |-
+                      Allows the deletion of this manifest although the group has a genesis. Its nodes then keep running the group, and
+                      the operator no longer changes them. Ignored by `althing up`.
+                    type: boolean
+                  allowNoArchive:
+                    description: |-
+                      Declares that the group needs no archive node, although it has had one. It resets `status.hadArchiveNode`, which
+                      ends the warning from `doctor`.
+                    type: boolean
                   checkpoint:
                     description: |-
                       A trusted block that every node's ledger must contain, given as the contents of a `group.N.checkpoint` file. It
@@ -670,6 +680,7 @@ spec:
                         maxItems: 4
                         type: array
                       type:
+                        default: ClusterIP
                         description: >-
                           The type of the Service. Defaults to `ClusterIP`, which only the cluster itself
                           can reach.
@@ -690,9 +701,9 @@ spec:
                     type: object
                   startAtBlock0:
                     description: |-
-                      Lets the group start at block 0 after the restore with this id, which `kubectl althing restore` prints. If the
-                      group did have blocks, that forks it. It has no effect once a block of the group is known, or on any other
-                      restore.
+                      Lets the group start at block 0 after the restore with this id, which `kubectl althing restore` prints. Every
+                      new Group of a restored namespace needs it. If the group did have blocks, that forks it. It has no effect once a
+                      block of the group is known, or on any other restore.
                     maxLength: 16
                     minLength: 1
                     nullable: true
@@ -735,26 +746,11 @@ spec:
                       maxLength: 40
                       type: string
                     attestation:
-                      description: The agency's signature over the genesis hash and the checkpoint.
-                      properties:
-                        sequence:
-                          description: |-
-                            The version of the signed data, which increases with every change. A number below the last accepted one is
-                            refused.
-                          format: int64
-                          maximum: 9007199254740991.0
-                          minimum: 1.0
-                          type: integer
-                        signature:
-                          description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                          maxLength: 128
-                          minLength: 128
-                          pattern: ^[0-9a-f]{128}$
-                          type: string
-                      required:
-                      - sequence
-                      - signature
-                      type: object
+                      description: |-
+                        The agency's signature over the genesis hash and the checkpoint.
+                        The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                      maxLength: 4096
+                      type: string
                     checkpoint:
                       description: |-
                         The checkpoint (a trusted block that the ledger must contain) that the agency offers to new members, in the JSON
@@ -892,8 +888,8 @@ spec:
                 type: string
               hadArchiveNode:
                 description: |-
-                  Whether the group has ever had an archive node, which keeps all historical states. The annotation
-                  `althing.dev/no-archive: "true"` resets it.
+                  Whether the group has ever had an archive node, which keeps all historical states. Setting
+                  `spec.local.allowNoArchive` resets it.
                 type: boolean
               observedGeneration:
                 description: The `metadata.generation` from which the operator computed this status.
@@ -933,11 +929,11 @@ spec:
                       format: int64
                       type: integer
                     permission:
-                      description: "The name of the permission: `read` (query the group), `send` (send transactions) or `deploy` (create contracts)."
+                      description: "The name of the permission: `Read` (query the group), `Send` (send transactions) or `Deploy` (create contracts)."
                       enum:
-                      - read
-                      - send
-                      - deploy
+                      - Read
+                      - Send
+                      - Deploy
                       type: string
                   required:
                   - allow
@@ -970,106 +966,11 @@ spec:
                       maxLength: 40
                       type: string
                     requests:
-                      description: The requested roles and seat, signed by the agency.
-                      properties:
-                        attestation:
-                          description: The agency's signature over these requests.
-                          properties:
-                            sequence:
-                              description: |-
-                                The version of the signed data, which increases with every change. A number below the last accepted one is
-                                refused.
-                              format: int64
-                              maximum: 9007199254740991.0
-                              minimum: 1.0
-                              type: integer
-                            signature:
-                              description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                              maxLength: 128
-                              minLength: 128
-                              pattern: ^[0-9a-f]{128}$
-                              type: string
-                          required:
-                          - sequence
-                          - signature
-                          type: object
-                        group:
-                          description: The name of the Group.
-                          maxLength: 40
-                          minLength: 1
-                          pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                          type: string
-                        members:
-                          description: >-
-                            The requested roles of the agency's nodes, in the format of
-                            `spec.agreed.members`.
-                          items:
-                            description: The role a node should have.
-                            properties:
-                              change:
-                                description: |-
-                                  The number of this change: the count of changes that the chain has applied to this node, plus one. The first
-                                  change has the number 1.
-                                format: int64
-                                maximum: 9007199254740991.0
-                                minimum: 1.0
-                                type: integer
-                              force:
-                                description: >-
-                                  Skips the liveness checks that protect the group's quorum. A forced change
-                                  always requires a person's approval.
-                                type: boolean
-                              node:
-                                description: The name of the Node in this namespace.
-                                maxLength: 40
-                                minLength: 1
-                                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                                type: string
-                              role:
-                                description: |-
-                                  The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
-                                  ledger, and a `Free` node is not a member of the group.
-                                enum:
-                                - Sealer
-                                - Observer
-                                - Free
-                                type: string
-                            required:
-                            - change
-                            - node
-                            - role
-                            type: object
-                          maxItems: 256
-                          type: array
-                          x-kubernetes-list-map-keys:
-                          - node
-                          x-kubernetes-list-type: map
-                        seat:
-                          description: The seat that the agency requests on the group's governance committee.
-                          nullable: true
-                          properties:
-                            change:
-                              description: |-
-                                The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
-                                change has the number 1.
-                              format: int64
-                              maximum: 9007199254740991.0
-                              minimum: 1.0
-                              type: integer
-                            weight:
-                              description: Voting weight of the requested committee seat.
-                              format: int32
-                              maximum: 1000000.0
-                              minimum: 1.0
-                              type: integer
-                          required:
-                          - change
-                          - weight
-                          type: object
-                      required:
-                      - attestation
-                      - group
-                      type: object
+                      description: |-
+                        The requested roles and seat, signed by the agency.
+                        The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                      maxLength: 65536
+                      type: string
                   required:
                   - agency
                   - requests

@@ -56,6 +56,11 @@ spec:
       name: Backup
       priority: 1
       type: date
+    - description: Time since the last successful trial restore of its backups
+      jsonPath: .status.lastVerifiedTime
+      name: Verified
+      priority: 1
+      type: date
     - description: The public key of the node
       jsonPath: .status.nodeId
       name: Node ID
@@ -84,79 +89,275 @@ spec:
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
+              allowDelete:
+                description: |-
+                  Allows the deletion of this manifest while the node takes part in a group, which may stop that group. Ignored by
+                  `althing up`.
+                type: boolean
+              allowEviction:
+                description: |-
+                  Asks the operator to allow the eviction of the node's pod as soon as its groups can spare the node. Set it before
+                  a drain if the operator cannot watch machines, and remove it afterwards. Ignored by `althing up`.
+                type: boolean
               backup:
                 description: |-
-                  Enables periodic encrypted backups of the node's ledgers. A node that starts without a ledger restores it from
-                  the backups. Not available for a node with an external database.
+                  Periodic encrypted backups of the node's ledgers. A node that starts without a ledger restores it from
+                  the backups. Without this field, the Consortium's `spec.backup` applies.
                 nullable: true
                 properties:
-                  endpoint:
-                    description: The URL of the S3 server. Defaults to Amazon's.
-                    maxLength: 300
-                    minLength: 8
-                    nullable: true
-                    pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?/?$
-                    type: string
-                  every:
-                    description: The time between two backups, such as `15m`. Defaults to `1h`.
-                    maxLength: 32
-                    minLength: 2
-                    nullable: true
-                    type: string
-                  fullEvery:
-                    description: |-
-                      The time between two full backups. The backups in between are incremental and hold only new blocks. Defaults to
-                      `7d`.
-                    maxLength: 32
-                    minLength: 2
-                    nullable: true
-                    type: string
-                  keep:
+                  disabled:
                     description: >-
-                      The number of full backups to keep, each with its incremental backups. Defaults
-                      to 2.
-                    format: int32
-                    maximum: 1000.0
-                    minimum: 1.0
-                    nullable: true
-                    type: integer
-                  region:
-                    description: The region of the bucket. Defaults to `us-east-1`.
-                    maxLength: 63
+                      Exempts the node from the Consortium's ledger backups. It then neither writes
+                      nor restores any.
+                    type: boolean
+                  encryptionKeySecretName:
+                    description: |-
+                      The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups in `target`.
+                      On Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. For the
+                      Consortium's target, the operator generates the key.
+                    maxLength: 253
                     minLength: 1
                     nullable: true
-                    pattern: ^[-a-z0-9]+$
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   restoreFrom:
                     description: |-
-                      Another node whose backups this node restores if it has neither a ledger nor backups of its own. Give that
-                      node's nodeID, or its first 16 digits. Both nodes must use the same target and `encryption-key`.
+                      Another node whose backups this node restores if it has neither a ledger nor backups of its own. Give that node's
+                      nodeID, or its first 16 digits. Both nodes must use the same target and encryption key.
                     maxLength: 128
                     minLength: 16
                     nullable: true
                     pattern: ^([0-9a-f]{16}|[0-9a-f]{128})$
                     type: string
-                  secretName:
-                    description: |-
-                      The name of the Secret whose key `encryption-key` (32 or more random characters) encrypts the backups. For S3
-                      the Secret also holds `access-key-id`, `secret-access-key` and, for a private CA, `ca.crt`. On Kubernetes it
-                      needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
-                    maxLength: 253
-                    minLength: 1
-                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                    type: string
+                  schedule:
+                    description: How often the ledgers are backed up and verified.
+                    nullable: true
+                    properties:
+                      every:
+                        description: The time between two backups, such as `15m`. Defaults to `1h`.
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        type: string
+                      fullEvery:
+                        description: >-
+                          The time between two full backups. The backups in between hold only new blocks.
+                          Defaults to `7d`.
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        type: string
+                      keep:
+                        description: >-
+                          The number of full backups to keep, each with its incremental backups. Defaults
+                          to 2.
+                        format: int32
+                        maximum: 1000.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
+                      verifyEvery:
+                        description: |-
+                          The time between two trial restores, each of which runs in a pod of its own. Defaults to `7d`. Ignored by `althing
+                          up`.
+                        maxLength: 32
+                        minLength: 2
+                        nullable: true
+                        type: string
+                    type: object
                   target:
                     description: |-
-                      The destination of the backups: `s3://BUCKET/PREFIX`, or with `althing up` the absolute path of a folder.
-                      Several nodes may share a target.
-                    maxLength: 512
-                    minLength: 2
-                    pattern: ^(s3://[a-z0-9][-a-z0-9.]*)?(/[-A-Za-z0-9_.]+)*/?$
-                    type: string
-                required:
-                - secretName
-                - target
+                      Where the backups are stored, instead of the Consortium's target. Several nodes may share a target. It gets none of
+                      the Consortium's Secrets or identity.
+                    nullable: true
+                    properties:
+                      azure:
+                        description: A container in Azure Blob Storage.
+                        nullable: true
+                        properties:
+                          account:
+                            description: The name of the storage account.
+                            maxLength: 24
+                            minLength: 3
+                            pattern: ^[a-z0-9]+$
+                            type: string
+                          clientId:
+                            description: |-
+                              The identity to sign in as with a token of the pod's ServiceAccount, whose audience is
+                              `api://AzureADTokenExchange`.
+                            maxLength: 36
+                            minLength: 36
+                            nullable: true
+                            pattern: ^[-0-9a-fA-F]+$
+                            type: string
+                          container:
+                            description: The name of an existing container.
+                            maxLength: 63
+                            minLength: 3
+                            pattern: ^[a-z0-9][-a-z0-9]*$
+                            type: string
+                          endpoint:
+                            description: The URL of the account. Defaults to `https://ACCOUNT.blob.core.windows.net`.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                          prefix:
+                            description: The path below which the objects are stored, such as `ledger/trade`.
+                            maxLength: 400
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$
+                            type: string
+                          tenantId:
+                            description: The Microsoft Entra tenant of that identity.
+                            maxLength: 36
+                            minLength: 36
+                            nullable: true
+                            pattern: ^[-0-9a-fA-F]+$
+                            type: string
+                        required:
+                        - account
+                        - container
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "spec.backup.target.azure: set both clientId and tenantId, or neither"
+                          rule: has(self.clientId) == has(self.tenantId)
+                      caSecretName:
+                        description: >-
+                          The name of a Secret whose key `ca.crt` verifies the server, instead of the
+                          system's certificates.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      credentialsSecretName:
+                        description: |-
+                          The name of a Secret with static credentials: `access-key-id` and `secret-access-key` for S3, `account-key` or
+                          `sas-token` for Azure, and `service-account.json` for Google. They can change without a restart. Without this
+                          field, the pod's workload identity is used. On Kubernetes the Secret needs the label `althing.dev/secret-of`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      folder:
+                        description: The absolute path of an existing folder. Only for `althing up`.
+                        maxLength: 512
+                        minLength: 2
+                        nullable: true
+                        pattern: ^(/[-A-Za-z0-9_.]+)+/?$
+                        type: string
+                      gcs:
+                        description: A bucket in Google Cloud Storage.
+                        nullable: true
+                        properties:
+                          bucket:
+                            description: The name of an existing bucket.
+                            maxLength: 222
+                            minLength: 3
+                            pattern: ^[a-z0-9][-a-z0-9._]*$
+                            type: string
+                          endpoint:
+                            description: The URL of the server. Defaults to Google's.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                          prefix:
+                            description: The path below which the objects are stored, such as `ledger/trade`.
+                            maxLength: 400
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                      proxy:
+                        description: >-
+                          The URL of an HTTP proxy through which the server is reached, such as
+                          `http://proxy.example.org:3128`.
+                        maxLength: 300
+                        minLength: 8
+                        nullable: true
+                        pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                        type: string
+                      s3:
+                        description: A bucket in Amazon S3 or on a compatible server.
+                        nullable: true
+                        properties:
+                          bucket:
+                            description: The name of an existing bucket.
+                            maxLength: 222
+                            minLength: 3
+                            pattern: ^[a-z0-9][-a-z0-9._]*$
+                            type: string
+                          endpoint:
+                            description: The URL of the server. Defaults to Amazon's.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                          prefix:
+                            description: The path below which the objects are stored, such as `ledger/trade`.
+                            maxLength: 400
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$
+                            type: string
+                          region:
+                            description: The region of the bucket. Defaults to `us-east-1`.
+                            maxLength: 63
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-a-z0-9]+$
+                            type: string
+                          roleArn:
+                            description: >-
+                              A role to assume with a token of the pod's ServiceAccount, whose audience is
+                              `sts.amazonaws.com`.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-A-Za-z0-9_:/+=,.@]+$
+                            type: string
+                          serverSideEncryption:
+                            description: Asks the server to encrypt each object too, as some bucket policies require.
+                            nullable: true
+                            properties:
+                              kmsKeyId:
+                                description: The KMS key for SSE-KMS. Without it, the server uses its own keys (SSE-S3).
+                                maxLength: 2048
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[-A-Za-z0-9_:/+=,.@]+$
+                                type: string
+                            type: object
+                          stsEndpoint:
+                            description: >-
+                              The URL of the service that exchanges that token for credentials. Defaults to
+                              Amazon's.
+                            maxLength: 300
+                            minLength: 8
+                            nullable: true
+                            pattern: ^https?://(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+)(:[0-9]{1,5})?(/[-A-Za-z0-9_]+)*/?$
+                            type: string
+                        required:
+                        - bucket
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "spec.backup.target: set exactly one of s3, azure, gcs and folder"
+                      rule: "[has(self.s3), has(self.azure), has(self.gcs), has(self.folder)].exists_one(set, set)"
                 type: object
+                x-kubernetes-validations:
+                - message: "spec.backup: set both target and encryptionKeySecretName, or neither to use the Consortium's"
+                  rule: has(self.target) == has(self.encryptionKeySecretName)
               channel:
                 description: |-
                   The listener for the channel protocol, which the SDKs of FISCO BCOS use. It always uses TLS and requires a
@@ -188,19 +389,199 @@ spec:
                   ledger is not converted: its group halts on this node until you revert the field or remove the ledger.
                 nullable: true
                 properties:
+                  previous:
+                    description: |-
+                      The provider from before a change. The node uses it only to unwrap its data key, which it then wraps with the
+                      new provider.
+                    nullable: true
+                    properties:
+                      secretName:
+                        description: The name of a Secret with the wrapping key.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      vault:
+                        description: A key in Vault's transit engine.
+                        nullable: true
+                        properties:
+                          address:
+                            description: |-
+                              The URL of the active server, without a path, such as `https://vault.example.org:8200`. With `http://`, the token
+                              and the data key travel unencrypted.
+                            maxLength: 300
+                            minLength: 8
+                            pattern: ^https?://(\[[0-9a-f:.]+\]|[a-z0-9.-]+)(:[0-9]{1,5})?$
+                            type: string
+                          auth:
+                            description: How the node authenticates to Vault.
+                            properties:
+                              kubernetes:
+                                description: |-
+                                  Logs in with a token of the pod's ServiceAccount, whose audience is `vault:` followed by `address`. Refused by
+                                  `althing up`.
+                                nullable: true
+                                properties:
+                                  path:
+                                    description: >-
+                                      The path of the method, which may begin with a Vault namespace. Defaults to
+                                      `auth/kubernetes`.
+                                    maxLength: 128
+                                    minLength: 1
+                                    nullable: true
+                                    pattern: ^[-A-Za-z0-9_]+(/[-A-Za-z0-9_]+)*$
+                                    type: string
+                                  role:
+                                    description: The Vault role to log in as.
+                                    maxLength: 128
+                                    minLength: 1
+                                    pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
+                                    type: string
+                                required:
+                                - role
+                                type: object
+                              tokenSecretName:
+                                description: |-
+                                  The name of a Secret with a Vault token in `token`, and in `address` the only server to which the node may send
+                                  it. On Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
+                                maxLength: 253
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            type: object
+                            x-kubernetes-validations:
+                            - message: "spec.encryption: set exactly one of tokenSecretName and kubernetes in vault.auth"
+                              rule: has(self.tokenSecretName) != has(self.kubernetes)
+                          caSecretName:
+                            description: >-
+                              The name of a Secret whose key `ca.crt` verifies the server, instead of the
+                              system's certificates.
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                          key:
+                            description: The name of the transit key.
+                            maxLength: 128
+                            minLength: 1
+                            pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
+                            type: string
+                          path:
+                            description: >-
+                              The path of the transit engine, which may begin with a Vault namespace.
+                              Defaults to `transit`.
+                            maxLength: 128
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[-A-Za-z0-9_]+(/[-A-Za-z0-9_]+)*$
+                            type: string
+                        required:
+                        - address
+                        - auth
+                        - key
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "spec.encryption.previous: set exactly one of secretName and vault"
+                      rule: has(self.secretName) != has(self.vault)
                   secretName:
                     description: |-
-                      The name of the Secret with the key-encryption key. It holds either `key` (64 hex digits) and, during a
-                      rotation, `previous`; or `vault` (the URL of a Vault transit key), `token` and optionally `ca.crt`. On
-                      Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
+                      The name of a Secret with the wrapping key in `key` (64 hex digits) and, during a rotation, the old one in
+                      `previous`. On Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
                       `althing up` reads it from the manifests.
                     maxLength: 253
                     minLength: 1
+                    nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
-                required:
-                - secretName
+                  vault:
+                    description: A key in Vault's transit engine.
+                    nullable: true
+                    properties:
+                      address:
+                        description: |-
+                          The URL of the active server, without a path, such as `https://vault.example.org:8200`. With `http://`, the token
+                          and the data key travel unencrypted.
+                        maxLength: 300
+                        minLength: 8
+                        pattern: ^https?://(\[[0-9a-f:.]+\]|[a-z0-9.-]+)(:[0-9]{1,5})?$
+                        type: string
+                      auth:
+                        description: How the node authenticates to Vault.
+                        properties:
+                          kubernetes:
+                            description: |-
+                              Logs in with a token of the pod's ServiceAccount, whose audience is `vault:` followed by `address`. Refused by
+                              `althing up`.
+                            nullable: true
+                            properties:
+                              path:
+                                description: >-
+                                  The path of the method, which may begin with a Vault namespace. Defaults to
+                                  `auth/kubernetes`.
+                                maxLength: 128
+                                minLength: 1
+                                nullable: true
+                                pattern: ^[-A-Za-z0-9_]+(/[-A-Za-z0-9_]+)*$
+                                type: string
+                              role:
+                                description: The Vault role to log in as.
+                                maxLength: 128
+                                minLength: 1
+                                pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
+                                type: string
+                            required:
+                            - role
+                            type: object
+                          tokenSecretName:
+                            description: |-
+                              The name of a Secret with a Vault token in `token`, and in `address` the only server to which the node may send
+                              it. On Kubernetes it needs the label `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`.
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            type: string
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "spec.encryption: set exactly one of tokenSecretName and kubernetes in vault.auth"
+                          rule: has(self.tokenSecretName) != has(self.kubernetes)
+                      caSecretName:
+                        description: >-
+                          The name of a Secret whose key `ca.crt` verifies the server, instead of the
+                          system's certificates.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      key:
+                        description: The name of the transit key.
+                        maxLength: 128
+                        minLength: 1
+                        pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
+                        type: string
+                      path:
+                        description: >-
+                          The path of the transit engine, which may begin with a Vault namespace.
+                          Defaults to `transit`.
+                        maxLength: 128
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-A-Za-z0-9_]+(/[-A-Za-z0-9_]+)*$
+                        type: string
+                    required:
+                    - address
+                    - auth
+                    - key
+                    type: object
                 type: object
+                x-kubernetes-validations:
+                - message: "spec.encryption: set exactly one of secretName and vault"
+                  rule: has(self.secretName) != has(self.vault)
               external:
                 description: |-
                   The public data of a node that runs outside this namespace, usually imported from the file of manifests (bundle)
@@ -215,27 +596,12 @@ spec:
                     pattern: ^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$
                     type: string
                   attestation:
-                    description: The signature with which the agency vouches for the node's public data.
+                    description: |-
+                      The signature with which the agency vouches for the node's public data.
+                      The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                    maxLength: 4096
                     nullable: true
-                    properties:
-                      sequence:
-                        description: |-
-                          The version of the signed data, which increases with every change. A number below the last accepted one is
-                          refused.
-                        format: int64
-                        maximum: 9007199254740991.0
-                        minimum: 1.0
-                        type: integer
-                      signature:
-                        description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                        maxLength: 128
-                        minLength: 128
-                        pattern: ^[0-9a-f]{128}$
-                        type: string
-                    required:
-                    - sequence
-                    - signature
-                    type: object
+                    type: string
                   certificate:
                     description: The node's certificate in PEM.
                     maxLength: 16384
@@ -263,6 +629,7 @@ spec:
                 nullable: true
                 properties:
                   level:
+                    default: Info
                     description: The minimum severity of logged messages. Defaults to `Info`.
                     enum:
                     - Trace
@@ -273,6 +640,7 @@ spec:
                     nullable: true
                     type: string
                   maxFileSizeMb:
+                    default: 200
                     description: >-
                       The size in megabytes at which the log file is rotated. Defaults to 200. Only
                       nodes of `althing up` write log files.
@@ -373,6 +741,7 @@ spec:
                         maxItems: 64
                         type: array
                       type:
+                        default: ClusterIP
                         description: >-
                           The type of the Service. Defaults to `ClusterIP`, which only the cluster itself
                           can reach.
@@ -539,8 +908,9 @@ spec:
               serviceAccountName:
                 description: |-
                   An existing ServiceAccount for the node's pod, such as one with a cloud identity. It needs the label
-                  `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. Defaults to an account that the
-                  operator creates. A change causes a rolling restart. Ignored by `althing up`.
+                  `althing.dev/secret-of` with the value `node.NAME` or `agency.NAME`. Defaults to the account in the Consortium's
+                  `spec.backup` if the node uses that target, and otherwise to one that the operator creates.
+                  A change causes a rolling restart. Ignored by `althing up`.
                 maxLength: 253
                 minLength: 1
                 nullable: true
@@ -595,6 +965,7 @@ spec:
                     - secretName
                     type: object
                   engine:
+                    default: RocksDB
                     description: |-
                       The database in which a node stores its ledgers: `RocksDB` (the default) on its volume, or an external `PostgreSQL`
                       or `MongoDB` server. A change causes a rolling restart, and each group is down on this node until its ledger is
@@ -631,6 +1002,7 @@ spec:
                     pattern: ^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
                     type: string
                   restored:
+                    default: 0
                     description: |-
                       The number of times that the external database was restored from a backup. Raise it by one before the node uses
                       a restored database, so that the node treats its log of consensus votes as lost and does not vote twice.
@@ -655,6 +1027,7 @@ spec:
                         nullable: true
                         type: integer
                       copies:
+                        default: 2
                         description: |-
                           The number of non-pruning members that must have a block before this node prunes it. One node of the same agency
                           with an external database is always enough. With 0, a block may be lost from all members. Defaults to 2.
@@ -760,6 +1133,14 @@ spec:
                         maxItems: 64
                         type: array
                     type: object
+                  env:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Environment variables of the nodes' containers. The allowed names are `TOKIO_WORKER_THREADS`,
+                      `RAYON_NUM_THREADS`, `MIMALLOC_PURGE_DELAY` and `RUST_BACKTRACE`, and each value is a whole number.
+                    maxProperties: 32
+                    type: object
                   imagePullSecrets:
                     description: Secrets with credentials for the registry of the image.
                     items:
@@ -864,6 +1245,8 @@ spec:
               rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))"
             - message: "spec.external excludes spec.suspend: only its own agency stops a node"
               rule: "!has(self.external) || !has(self.suspend)"
+            - message: "spec.external excludes spec.allowEviction: the node has no pod here"
+              rule: "!has(self.external) || !has(self.allowEviction)"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
             - message: "spec.external excludes spec.serviceAccountName: the node has no pod here"
@@ -893,26 +1276,10 @@ spec:
                 description: |-
                   The agency's signature over the node's public data. For a node that is managed elsewhere, the latest signature
                   that the operator has accepted.
+                  The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
+                maxLength: 4096
                 nullable: true
-                properties:
-                  sequence:
-                    description: |-
-                      The version of the signed data, which increases with every change. A number below the last accepted one is
-                      refused.
-                    format: int64
-                    maximum: 9007199254740991.0
-                    minimum: 1.0
-                    type: integer
-                  signature:
-                    description: "The signature by the agency's key: its values r and s, as 128 hex digits."
-                    maxLength: 128
-                    minLength: 128
-                    pattern: ^[0-9a-f]{128}$
-                    type: string
-                required:
-                - sequence
-                - signature
-                type: object
+                type: string
               blockedBy:
                 description: >-
                   The name of the safety rule that blocks a pending restart or eviction of the
@@ -1008,6 +1375,13 @@ spec:
                 format: date-time
                 nullable: true
                 type: string
+              lastVerifiedTime:
+                description: >-
+                  The time of the last successful scheduled verification (trial restore) of the
+                  backups in the present target.
+                format: date-time
+                nullable: true
+                type: string
               nodeId:
                 description: The node's public key, 128 hex digits.
                 maxLength: 128
@@ -1065,6 +1439,40 @@ spec:
                     type: string
                 required:
                 - phase
+                type: object
+              verification:
+                description: The state of the scheduled verifications. Absent until the node's first backup.
+                nullable: true
+                properties:
+                  failure:
+                    description: The last verification, if it has failed.
+                    nullable: true
+                    properties:
+                      message:
+                        description: The cause of the failure.
+                        maxLength: 1024
+                        type: string
+                      time:
+                        description: The time of the failure.
+                        format: date-time
+                        type: string
+                    required:
+                    - message
+                    - time
+                    type: object
+                  since:
+                    description: The time at which the schedule began.
+                    format: date-time
+                    type: string
+                  targetDigest:
+                    description: >-
+                      A hash of the address of the backup target. The schedule begins again when it
+                      changes.
+                    maxLength: 66
+                    type: string
+                required:
+                - since
+                - targetDigest
                 type: object
             type: object
         required:

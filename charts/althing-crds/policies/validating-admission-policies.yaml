@@ -24,16 +24,13 @@ spec:
       scope: Namespaced
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
-    message: "the node takes part in live groups: make it a free node of them first, or annotate it althing.dev/allow-delete=true"
-    messageExpression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, role: Free). To delete it anyway: kubectl annotate ledgernode ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    message: "the node takes part in live groups: make it a free node of them first, or set spec.allowDelete to true"
+    messageExpression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, role: Free). To delete it anyway: kubectl patch ledgernode ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'"
     reason: Forbidden
   variables:
   - expression: "!has(oldObject.spec.external) && has(oldObject.status) && has(oldObject.status.groups) && size(oldObject.status.groups) > 0"
     name: isLive
-  - expression: >-
-      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
-      oldObject.metadata.annotations &&
-      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+  - expression: has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete
     name: isAllowed
   - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
     name: namespaceGoes
@@ -72,8 +69,8 @@ spec:
       scope: Namespaced
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
-    message: "the group is live: without its manifest the operator no longer changes its nodes; annotate it althing.dev/allow-delete=true"
-    messageExpression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when the record of its genesis says that it has ended (docs/operations/install.md). To delete it anyway: kubectl annotate ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    message: "the group is live: without its manifest the operator no longer changes its nodes; set spec.local.allowDelete to true"
+    messageExpression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when the record of its genesis says that it has ended (docs/operations/install.md). To delete it anyway: kubectl patch ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {local: {allowDelete: true}}\", then delete it again'"
     reason: Forbidden
   variables:
   - expression: >-
@@ -81,9 +78,8 @@ spec:
       oldObject.status.genesisHash != ''
     name: isLive
   - expression: >-
-      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
-      oldObject.metadata.annotations &&
-      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+      has(oldObject.spec.local) && has(oldObject.spec.local.allowDelete) &&
+      oldObject.spec.local.allowDelete
     name: isAllowed
   - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
     name: namespaceGoes
@@ -380,16 +376,13 @@ spec:
       scope: Namespaced
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
-    message: "the bridge is deployed: without its agents nobody may be able to withdraw; annotate it althing.dev/allow-delete=true"
-    messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed: without the agents of this namespace, nobody may be able to withdraw. Let the other signers take over first (spec.signers). To delete it anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    message: "the bridge is deployed: without its agents nobody may be able to withdraw; set spec.allowDelete to true"
+    messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed: without the agents of this namespace, nobody may be able to withdraw. Let the other signers take over first (spec.signers). To delete it anyway: kubectl patch bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'"
     reason: Forbidden
   variables:
   - expression: has(oldObject.spec.contracts)
     name: isLive
-  - expression: >-
-      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
-      oldObject.metadata.annotations &&
-      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+  - expression: has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete
     name: isAllowed
   - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
     name: namespaceGoes
@@ -430,16 +423,13 @@ spec:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: >-
       without spec.contracts no agent runs, and nobody may be able to withdraw; keep
-      it, or annotate the bridge althing.dev/allow-delete=true
-    messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed at ' + oldObject.spec.contracts.foreign + ' (foreign) and ' + oldObject.spec.contracts.home + ' (home): without spec.contracts no agent runs, and nobody may be able to withdraw. To remove it anyway: kubectl annotate bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true'"
+      it, or set spec.allowDelete to true
+    messageExpression: "'bridge ' + oldObject.metadata.name + ' is deployed at ' + oldObject.spec.contracts.foreign + ' (foreign) and ' + oldObject.spec.contracts.home + ' (home): without spec.contracts no agent runs, and nobody may be able to withdraw. To remove it anyway: kubectl patch bridge ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\"'"
     reason: Forbidden
   variables:
   - expression: has(oldObject.spec.contracts) && !has(object.spec.contracts)
     name: isLive
-  - expression: >-
-      has(object.metadata.annotations) && 'althing.dev/allow-delete' in
-      object.metadata.annotations && object.metadata.annotations['althing.dev/allow-delete'] !=
-      'false'
+  - expression: has(object.spec.allowDelete) && object.spec.allowDelete
     name: isAllowed
   - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
     name: namespaceGoes
@@ -593,6 +583,12 @@ spec:
       deleting it needs the right to patch ledgergroups in this namespace (the
       governance role)
     reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?encryption.?vault.?address) == (oldObject == null ? optional.none() : oldObject.spec.?encryption.?vault.?address) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.encryption.vault.address decides about trust or votes. Setting, changing
+      or deleting it needs the right to patch ledgergroups in this namespace (the
+      governance role)
+    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -640,6 +636,85 @@ metadata:
   name: pod-templates.althing.dev
 spec:
   policyName: pod-templates.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: key-backups.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - consortiums
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?backup) == (oldObject == null ? optional.none() : oldObject.spec.?backup) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed())"
+    message: >-
+      spec.backup decides who gets a copy of all keys. Setting, changing or deleting
+      it needs the right to create pods in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: key-backups.althing.dev
+spec:
+  policyName: key-backups.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: copied-configs.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!has(request.options.fieldManager) || request.options.fieldManager != 'althing-operator'"
+    name: not-the-operator
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchLabels:
+        althing.dev/kind: Node
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - configmaps
+      scope: Namespaced
+  validations:
+  - expression: "!has(object.data) || !('config.ini' in object.data) || object.data.all(file, !file.endsWith('.genesis') || file.replace('.genesis', '.checkpoint') in object.data)"
+    message: >-
+      this copy of a node's files has a genesis without a checkpoint, so the node
+      would start that group at block 0 and could fork it; restore the other objects, and
+      the operator writes this ConfigMap itself
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: copied-configs.althing.dev
+spec:
+  policyName: copied-configs.althing.dev
   validationActions:
   - Deny
 ---

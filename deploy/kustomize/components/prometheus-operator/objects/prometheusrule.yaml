@@ -239,7 +239,7 @@ spec:
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
             description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
         - alert: AlthingNotBackedUp
-          expr: max by (namespace, kind, name) (althing_object_condition{type="LedgersBackedUp"}) == 0
+          expr: max by (namespace, kind, name) (althing_object_condition{type=~"KeysBackedUp|LedgersBackedUp"}) == 0
           for: 30m
           labels:
             severity: warning
