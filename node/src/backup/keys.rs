@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use alloy_primitives::{B256, keccak256};
 use althing_types::backup::BackupConfig;
 use althing_types::key_backup::{BYTES_MAX, KEYS_FOLDER, KeyBackupId, KeyBackups, ORIGINS_MAX};
 use anyhow::{Context, bail, ensure};
@@ -36,13 +37,38 @@ impl KeyStore {
 
     /// Returns the newest backup of each origin. Fails rather than leave out an origin.
     pub(crate) async fn list(&self) -> anyhow::Result<KeyBackups> {
+        self.newest_of_each(self.all().await?)
+    }
+
+    /// Lists the target for the namespace whose last backup is `last`. If that origin has backups, others are left out,
+    /// because anybody who can write could add them. The result is empty if `last` is the newest and does not have `hash`.
+    pub(crate) async fn list_for(&self, last: &KeyBackupId, hash: Option<B256>) -> anyhow::Result<KeyBackups> {
+        let all = self.all().await?;
+        let Some(newest) = all.iter().rfind(|it| it.origin == last.origin).cloned() else {
+            return self.newest_of_each(all);
+        };
+        if let Some(hash) = hash
+            && newest == *last
+            && !self.has_hash(last, hash).await?
+        {
+            return Ok(KeyBackups::default());
+        }
+        Ok(KeyBackups { newest: vec![newest] })
+    }
+
+    async fn has_hash(&self, id: &KeyBackupId, hash: B256) -> anyhow::Result<bool> {
+        let found = self.store.head(&path(id)).await.map_err(|error| self.failure(error))?;
+        Ok(found.size <= BYTES_MAX as u64 && keccak256(self.get(id).await?) == hash)
+    }
+
+    fn newest_of_each(&self, all: BTreeSet<KeyBackupId>) -> anyhow::Result<KeyBackups> {
         let mut newest = BTreeMap::new();
-        for id in self.all().await? {
+        for id in all {
             newest.insert(id.origin.clone(), id);
         }
         ensure!(
             newest.len() <= ORIGINS_MAX,
-            "{} has the key backups of {} namespaces; move those of the others away",
+            "{} has the key backups of {} namespaces; restore yours with --backup NAME, or choose another prefix for a new namespace",
             self.folder,
             newest.len()
         );
@@ -187,5 +213,21 @@ mod tests {
             .unwrap();
         assert!(keys.list().await.is_err());
         assert!(keys.get(&id(0, 1)).await.is_err());
+        assert_eq!(keys.list_for(&id(2, 1), None).await.unwrap().newest, [id(2, 1)]);
+    }
+
+    #[tokio::test]
+    async fn overwritten_backup_counts_as_missing_but_hides_no_newer_one() {
+        let (_folder, keys) = empty();
+        let last = id(1, 1);
+        let hash = Some(keccak256("first"));
+        keys.put(&last, "first".into()).await.unwrap();
+        assert_eq!(keys.list_for(&last, hash).await.unwrap().newest, [id(1, 1)]);
+        for size in [5, BYTES_MAX + 1] {
+            keys.store.put(&path(&last), vec![0_u8; size].into()).await.unwrap();
+            assert!(keys.list_for(&last, hash).await.unwrap().newest.is_empty());
+        }
+        keys.put(&id(1, 2), "second".into()).await.unwrap();
+        assert_eq!(keys.list_for(&last, hash).await.unwrap().newest, [id(1, 2)]);
     }
 }

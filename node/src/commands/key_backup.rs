@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::path::PathBuf;
 
+use alloy_primitives::B256;
 use althing_types::backup::BackupConfig;
 use althing_types::key_backup::{BYTES_MAX, KeyBackupId};
 use anyhow::{Context, ensure};
@@ -21,7 +22,16 @@ const LINE_BYTES: usize = 6 << 10;
 #[derive(Debug, Subcommand)]
 pub(crate) enum Action {
     /// Find the newest backup of each namespace in the target
-    List(Common),
+    List {
+        #[command(flatten)]
+        common: Common,
+        /// The name of this namespace's last backup. If its origin has backups, other origins are left out.
+        #[arg(long, value_parser = parse_name)]
+        last: Option<KeyBackupId>,
+        /// The Keccak-256 hash of that backup. If it is the newest and has other content, nothing is listed.
+        #[arg(long, requires = "last", value_parser = parse_hash)]
+        hash: Option<B256>,
+    },
     /// Upload a backup without overwriting any, and read it back
     Put {
         #[command(flatten)]
@@ -57,17 +67,24 @@ fn parse_name(text: &str) -> Result<KeyBackupId, &'static str> {
     KeyBackupId::parse(text).ok_or("expected 32 hexadecimal digits, a hyphen, 10 decimal digits and .age")
 }
 
+fn parse_hash(text: &str) -> Result<B256, &'static str> {
+    text.parse().map_err(|_| "expected 64 hexadecimal digits")
+}
+
 /// Performs the action and writes its result.
 pub(crate) fn run(action: &Action) -> anyhow::Result<()> {
-    let (Action::List(common) | Action::Put { common, .. } | Action::Get { common, .. }) = action;
+    let (Action::List { common, .. } | Action::Put { common, .. } | Action::Get { common, .. }) = action;
     let config: BackupConfig = serde_json::from_str(&common.target).context("read --target")?;
     let keys = KeyStore::open(&config)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let result = match action {
-        Action::List(_) => serde_json::to_vec(&runtime.block_on(keys.list())?)?,
+        Action::List {
+            last: Some(last), hash, ..
+        } => serde_json::to_vec(&runtime.block_on(keys.list_for(last, *hash))?)?,
+        Action::List { last: None, .. } => serde_json::to_vec(&runtime.block_on(keys.list())?)?,
         Action::Put { name, parts, .. } => {
             runtime.block_on(keys.put(name, concatenate(parts)?.into()))?;
-            serde_json::to_vec(&runtime.block_on(keys.list())?)?
+            serde_json::to_vec(&runtime.block_on(keys.list_for(name, None))?)?
         }
         Action::Get { name, .. } => {
             let id = match name {

@@ -7,10 +7,12 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::record::{Contents, Record, Upload};
 
-/// The time after which the target is listed again, to notice that the last backup has expired or was deleted.
+/// The time after which the target is listed again, to notice that the last backup has expired, or was deleted or overwritten.
 const RECHECK_AFTER: SignedDuration = SignedDuration::from_hours(24);
 /// The minimum age of the last backup before a change of signed public data alone causes another one.
 const GOSSIP_PAUSE: SignedDuration = SignedDuration::from_mins(10);
+/// The highest number of somebody else's backup from which a namespace continues. A higher one could use up its numbers.
+pub(crate) const SUPERSEDED_MAX: u32 = u32::MAX / 2;
 
 /// The present state of a namespace, as far as it concerns key backups.
 #[derive(Clone, Debug, Default)]
@@ -85,7 +87,10 @@ pub(crate) fn decide(record: &Record, situation: &Situation) -> Action {
         return Action::AwaitDecision(newest);
     }
     let is_current = record.last.as_ref().is_some_and(|last| {
+        // A restored backup is replaced, because a listing cannot check its content.
+        let is_unchecked = record.hash.is_none() && situation.open_restore.is_none() && age(last.time) >= RECHECK_AFTER;
         last.number == newest
+            && !is_unchecked
             && last.contents.digest == situation.contents.digest
             && (last.contents.gossip == situation.contents.gossip || age(last.time) < GOSSIP_PAUSE)
     });
@@ -94,8 +99,8 @@ pub(crate) fn decide(record: &Record, situation: &Situation) -> Action {
         _ if is_current => Action::Rest,
         // A restore of the newest backup counts as complete, so an incomplete namespace must not write one.
         (Some(id), _) => Action::AwaitCompletion(id.clone()),
-        (None, Some(number)) => Action::Prepare(number),
-        (None, None) => Action::AwaitDecision(newest),
+        (None, Some(number)) if newest <= written.max(SUPERSEDED_MAX) => Action::Prepare(number),
+        (None, _) => Action::AwaitDecision(newest),
     }
 }
 
@@ -188,6 +193,30 @@ mod tests {
         situation.target = B256::repeat_byte(1);
         list(&mut record, &situation, 0);
         write(&mut record, &situation, 3);
+    }
+
+    #[test]
+    fn restored_backup_is_replaced_by_one_with_a_known_hash() {
+        let (record, mut situation) = backed_up();
+        let mut record = record.inside(record.last.as_ref().unwrap());
+        list(&mut record, &situation, 1);
+        assert_eq!(decide(&record, &situation), Action::Rest);
+        situation.now += RECHECK_AFTER;
+        list(&mut record, &situation, 1);
+        write(&mut record, &situation, 2);
+    }
+
+    #[test]
+    fn planted_backup_cannot_use_up_the_numbers() {
+        let (mut record, mut situation) = backed_up();
+        let planted = u32::MAX - 1;
+        situation.now += RECHECK_AFTER;
+        list(&mut record, &situation, planted);
+        situation.supersedes = Some(record.file_name(planted));
+        assert_eq!(decide(&record, &situation), Action::AwaitDecision(planted));
+        situation.target = B256::repeat_byte(1);
+        list(&mut record, &situation, 0);
+        write(&mut record, &situation, 2);
     }
 
     #[test]

@@ -22,6 +22,8 @@ pub(crate) struct Record {
     pub number: u32,
     /// The last backup that was read back from a target.
     pub last: Option<Backup>,
+    /// The hash of the ciphertext of `last`. It is unknown after a restore, because no backup can contain its own hash.
+    pub hash: Option<B256>,
     pub upload: Option<Upload>,
     /// The last look at the target. It is `None` if another look is needed.
     pub listing: Option<Listing>,
@@ -91,6 +93,7 @@ impl Record {
         Self {
             number: backup.number,
             last: Some(backup.clone()),
+            hash: None,
             upload: None,
             listing: None,
             ..self.clone()
@@ -153,11 +156,12 @@ impl Record {
 
     /// Records that the upload has been read back from the target.
     pub(crate) fn confirm(&mut self, mut listing: Listing) {
-        if let Some(Upload { backup, .. }) = self.upload.take() {
+        if let Some(Upload { backup, hash, .. }) = self.upload.take() {
             // A server's listing may lag behind its writes.
             listing.newest = listing.newest.max(backup.number);
             self.number = backup.number;
             self.last = Some(backup);
+            self.hash = Some(hash);
             self.listing = Some(listing);
         }
     }

@@ -28,7 +28,7 @@ use crate::driver::snapshot::NamespaceSnapshot;
 use crate::driver::{backup_pods, given};
 use crate::key_backup::archive::Item;
 use crate::key_backup::contents::stored;
-use crate::key_backup::decide::Situation;
+use crate::key_backup::decide::{SUPERSEDED_MAX, Situation};
 use crate::key_backup::recipients;
 use crate::key_backup::record::{Backup, Listing, Record, Upload};
 use crate::names::{ORIGIN_FILE, annotation, label};
@@ -188,6 +188,13 @@ impl Transfer<'_> {
 
     /// Tells the user what to do about the backup `number`, which is newer than the namespace.
     pub(super) fn describe_newer(&self, number: u32) -> String {
+        if number > SUPERSEDED_MAX {
+            return format!(
+                "the target holds {}, whose number is too high to continue from. Find out who can write to the target, \
+                 and replace its credentials. Once all nodes have their ledgers, choose another prefix in spec.backup.target",
+                self.record.file_name(number)
+            );
+        }
         format!(
             "the target holds a newer backup than this namespace knows. Make sure that no copy of the namespace runs elsewhere, \
              and restore what is missing with {}. Then add \"supersedes: {}\" to spec.backup",
@@ -219,6 +226,11 @@ impl Transfer<'_> {
             format!("--result={RESULT_FILE}"),
         ];
         args.extend(upload.map(|it| format!("--name={}", self.record.file_name(it.backup.number))));
+        if upload.is_none() && !self.record.origin.is_empty() {
+            let last = self.record.last.as_ref().map_or(0, |it| it.number);
+            args.push(format!("--last={}", self.record.file_name(last)));
+            args.extend(self.record.hash.map(|hash| format!("--hash={hash:x}")));
+        }
         let parts = upload.map(Upload::part_names).unwrap_or_default();
         args.extend_from_slice(&parts);
         let description = BackupPod {
