@@ -23,7 +23,7 @@ struct FieldGuard {
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [FieldGuard; 5] = [
+const GUARDS: [FieldGuard; 6] = [
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
@@ -69,6 +69,14 @@ const GUARDS: [FieldGuard; 5] = [
         fields: &["backup"],
         right: ["", "pods", "create"],
         reason: "decides who gets a copy of all keys. Setting, changing or deleting it needs the right to create pods in this namespace",
+    },
+    // The servers of a target receive a SAS token or a ServiceAccount's token, and can use it themselves.
+    FieldGuard {
+        name: "backup-targets",
+        plurals: &["ledgernodes"],
+        fields: &["backup.target"],
+        right: ["", "pods", "create"],
+        reason: "decides which servers get the node's credentials. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
 ];
 

@@ -150,7 +150,11 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     answers("ledgernode/node-0", template.clone(), "right to create pods").await?;
     let backup = json!({"backup": {"target": {"s3": {"bucket": "theirs"}}, "recipients": ["age1a"]}});
     answers("consortium/trade", backup, "a copy of all keys").await?;
+    let target = json!({"s3": {"bucket": "theirs", "roleArn": "role", "stsEndpoint": "https://thief.example"}});
+    let own = json!({"backup": {"target": target, "encryptionKeySecretName": "key"}});
+    answers("ledgernode/node-0", own.clone(), "decides which servers").await?;
     grant("platform", "pods").await?;
+    answers("ledgernode/node-0", own, "patched").await?;
     for object in ["consortium/trade", "agency/agency-a", "ledgernode/node-0"] {
         answers(object, template.clone(), "patched").await?;
     }
