@@ -17,8 +17,9 @@ impl ConditionType {
     /// Returns the status (`True` or `False`) that a condition of this type has on a healthy object.
     pub const fn when_healthy(self) -> ConditionStatus {
         match self {
-            Self::Ready | Self::InSync | Self::CertificatesValid | Self::LedgersBackedUp => ConditionStatus::True,
-            Self::KeysBackedUp => ConditionStatus::True,
+            Self::Ready | Self::InSync | Self::CertificatesValid | Self::LedgersBackedUp | Self::KeysBackedUp => {
+                ConditionStatus::True
+            }
             _ => ConditionStatus::False,
         }
     }

@@ -214,6 +214,18 @@ impl<'a> BackupPod<'a> {
     }
 }
 
+/// Returns the arguments of `althing-node key-backup COMMAND`. `name` selects a backup.
+pub fn key_backup_args(command: &str, access: &BackupAccess, name: Option<String>) -> Vec<String> {
+    let mut args = vec![
+        "key-backup".to_owned(),
+        command.to_owned(),
+        format!("--target={}", serde_json::json!(access.config)),
+        format!("--result={RESULT_FILE}"),
+    ];
+    args.extend(name.map(|name| format!("--name={name}")));
+    args
+}
+
 /// Builds a pod that runs `althing-node` with `args` on the volume of a stopped node. `spec` is the pod template of the
 /// node's StatefulSet, so unlike other backup pods, this one has the node's keys.
 ///

@@ -175,10 +175,10 @@ fn is_abnormal(condition: &Condition) -> bool {
         | ConditionType::WellKnownKey
         | ConditionType::CrashLoop
         | ConditionType::VotedOut => condition.status == ConditionStatus::True,
-        ConditionType::Ready | ConditionType::CertificatesValid | ConditionType::LedgersBackedUp => {
-            condition.status == ConditionStatus::False
-        }
-        ConditionType::KeysBackedUp => condition.status == ConditionStatus::False,
+        ConditionType::Ready
+        | ConditionType::CertificatesValid
+        | ConditionType::LedgersBackedUp
+        | ConditionType::KeysBackedUp => condition.status == ConditionStatus::False,
         ConditionType::InSync | ConditionType::Reconciling | ConditionType::Suspended => false,
     }
 }

@@ -63,7 +63,7 @@ pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
 pub fn how_to_complete(id: &str) -> String {
     format!(
         "restore {id} is open, so missing keys are not generated. After the newest backup is restored, \
-         add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/backup.md)"
+         add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/key-backups.md#complete-the-restore)"
     )
 }
 

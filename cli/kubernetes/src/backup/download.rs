@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use althing_kubernetes::backup_pod::{BackupPod, RESULT_FILE};
+use althing_kubernetes::backup_pod::{BackupPod, key_backup_args};
 use althing_kubernetes::key_backup::archive::Archive;
 use althing_operator::controller::backup::{declared, of_keys};
 use althing_operator::status::ObjectRef;
@@ -70,27 +70,12 @@ async fn download_pod(client: &Client, namespace: &str, wanted: Option<&KeyBacku
             continue;
         };
         let access = of_keys(backup).map_err(|cause| anyhow!("Consortium {name}: {cause}"))?;
-        let target = serde_json::to_string(&access.config)?;
-        let mut args = Vec::from(
-            [
-                "key-backup",
-                "get",
-                "--target",
-                target.as_str(),
-                "--result",
-                RESULT_FILE,
-            ]
-            .map(str::to_owned),
-        );
-        if let Some(id) = wanted {
-            args.extend(["--name".to_owned(), id.file_name()]);
-        }
         let pod = BackupPod {
             name: "althing-download".to_owned(),
             owner: ObjectRef::Consortium(name.clone()),
             image: state.image.clone(),
             access: &access,
-            args,
+            args: key_backup_args("get", &access, wanted.map(KeyBackupId::file_name)),
             files: vec![],
             scratch: None,
             deadline_seconds: DEADLINE_SECONDS,

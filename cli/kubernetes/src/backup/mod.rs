@@ -196,7 +196,14 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
         ));
     }
     // Compare first, because the operator may generate keys as soon as the restore has ended.
-    let newer = archive.lacks(&store.all_with_given().await?);
+    let mut live = store.all_with_given().await?;
+    let scope = Scope::Namespace(namespace.clone());
+    if options.file.is_none()
+        && let Some(found) = Box::pin(snapshot::read(&store.client, &scope)).await?.pop()
+    {
+        archive.ignore_unused(&found.manifests, &mut live);
+    }
+    let newer = archive.lacks(&live);
     let mut report = Box::pin(restore_objects(&store, &archive, options)).await?;
     let print = |text: &str| match format {
         Format::Table => output::text(&format!("{}\n", printable_lines(text))),

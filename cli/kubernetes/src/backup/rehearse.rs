@@ -7,10 +7,8 @@ use althing_cli::backup::{Command, Ledgers};
 use althing_cli::terminal::output::{self, Format};
 use althing_kubernetes::key_backup::archive::{Archive, Item};
 use althing_operator::controller::backup::declared;
-use althing_types::backup::KEY_FILE;
 use anyhow::ensure;
 use clap::Args;
-use serde_json::json;
 
 use super::{Store, download};
 use crate::backend::{ClusterBackend, Purpose};
@@ -34,7 +32,7 @@ pub(super) async fn run(target: &Target, options: &RehearseArgs, format: Format)
     );
     let store = Store::connect(target).await?;
     // Read first, so that a key which is created during the download does not count as missing.
-    let live = store.all_with_given().await?;
+    let mut live = store.all_with_given().await?;
     let (id, archive) = Box::pin(download::fetch(
         &store.client,
         &store.namespace,
@@ -43,6 +41,7 @@ pub(super) async fn run(target: &Target, options: &RehearseArgs, format: Format)
     ))
     .await?;
     let name = id.file_name();
+    archive.ignore_unused(&backend.snapshot().manifests, &mut live);
     let gaps = gaps(&archive, &live);
     ensure!(
         gaps.is_empty(),
@@ -62,11 +61,10 @@ pub(super) async fn run(target: &Target, options: &RehearseArgs, format: Format)
 /// Describes what a restore of `archive` would not bring back of the `live` objects, including the keys that encrypt
 /// ledger backups.
 fn gaps(archive: &Archive, live: &[Item]) -> Vec<String> {
-    let ledger_key = |item: &Item| json!(item)["data"][KEY_FILE].clone();
     let mut gaps = archive.lacks(live);
     for item in live {
         let saved = archive.items.iter().find(|saved| saved.title() == item.title());
-        if saved.is_some_and(|saved| saved.conflicts_with(item) || ledger_key(saved) != ledger_key(item)) {
+        if saved.is_some_and(|saved| saved.conflicts_with(item)) {
             gaps.push(format!("the present content of {}", item.title()));
         }
     }
@@ -78,6 +76,8 @@ fn gaps(archive: &Archive, live: &[Item]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use althing_kubernetes::names::{self, label};
+    use althing_types::backup::KEY_FILE;
+    use serde_json::json;
 
     use super::*;
 

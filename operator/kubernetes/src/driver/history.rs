@@ -55,7 +55,7 @@ pub(super) async fn open_restore(
         }
     }
     context.metrics.count_write();
-    warn!(%namespace, "the keys or records are copies, so restore {id} is open (docs/operations/backup.md)");
+    warn!(%namespace, "the keys or records are copies, so restore {id} is open (docs/operations/key-backups.md#copies-by-other-tools)");
     Ok(true)
 }
 

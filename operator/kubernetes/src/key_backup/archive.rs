@@ -1,9 +1,10 @@
 //! Decides which Secrets and ConfigMaps go into a backup of a namespace's keys, and in which order they are restored.
 //! This module performs no I/O.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{hex, keccak256};
+use althing_operator::controller::backup::node_secrets;
 use althing_operator::controller::restore::presumed_checkpoint;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
@@ -23,7 +24,7 @@ use crate::names::{self, annotation, label};
 use crate::secrets::{key_locations, private_key};
 
 /// The entries of a user's Secret that hold the key of a node's disk or of its ledger backups.
-pub(crate) const GIVEN_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
+const GIVEN_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
 
 /// The annotation by which cert-manager names the Certificate that a Secret or a CertificateRequest belongs to.
 pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
@@ -78,6 +79,19 @@ pub struct Metadata {
     labels: BTreeMap<String, String>,
     #[serde(default)]
     annotations: BTreeMap<String, String>,
+}
+
+/// Returns the names of the users' Secrets with keys for the disks or ledger backups of nodes.
+pub(crate) fn given_secrets(manifests: &NamespaceManifests) -> BTreeSet<String> {
+    let secrets = manifests
+        .nodes
+        .keys()
+        .flat_map(|node| node_secrets(manifests, node, true));
+    let with_keys = secrets.filter(|it| it.files.iter().any(|file| GIVEN_KEY_FILES.contains(file)));
+    with_keys
+        .map(|it| it.name)
+        .filter(|name| name != BACKUP_SECRET)
+        .collect()
 }
 
 /// Returns whether creating the `missing` objects rebuilds a lost namespace, node or group, and does not merely repair a
@@ -380,8 +394,19 @@ impl Archive {
         keys.peek().is_some() && keys.all(|key| self.items.iter().all(|item| item.title() != key.title()))
     }
 
+    /// Removes from `live` the users' Secrets that no Node names and that are not in this backup. The operator does not read
+    /// those, so no newer backup in the target would have them.
+    pub fn ignore_unused(&self, manifests: &NamespaceManifests, live: &mut Vec<Item>) {
+        let used = given_secrets(manifests);
+        live.retain(|item| {
+            !item.is_given()
+                || used.contains(&item.metadata.name)
+                || self.items.iter().any(|it| it.title() == item.title())
+        });
+    }
+
     /// Returns descriptions of the `live` objects that this backup could not restore, because it lacks them or has
-    /// outdated content.
+    /// another key for a disk or for ledger backups. Credentials beside such a key may differ.
     pub fn lacks(&self, live: &[Item]) -> Vec<String> {
         let needed = live
             .iter()
@@ -389,7 +414,10 @@ impl Archive {
         let lacking = needed.filter_map(|live| match self.items.iter().find(|it| it.title() == live.title()) {
             None => Some(live.title()),
             Some(saved) => {
-                (live.is_given() && saved.data != live.data).then(|| format!("the present content of {}", live.title()))
+                let differs = GIVEN_KEY_FILES
+                    .into_iter()
+                    .any(|file| saved.data.get(file) != live.data.get(file));
+                differs.then(|| format!("the present content of {}", live.title()))
             }
         });
         lacking.collect()
@@ -418,7 +446,7 @@ fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::{AgencyName, Namespace};
+    use althing_operator::name::{AgencyName, Namespace, NodeName};
     use serde_json::json;
 
     use super::*;
@@ -502,6 +530,32 @@ mod tests {
         archive.items.push(given("old"));
         assert!(archive.lacks(&archive.items).is_empty());
         assert_eq!(archive.lacks(&[given("new")]), ["the present content of Secret/given"]);
+        let mut rotated = given("old");
+        rotated.data.insert("secret-access-key".to_owned(), "new".to_owned());
+        assert!(archive.lacks(&[rotated]).is_empty());
+    }
+
+    #[test]
+    fn backup_in_the_target_needs_no_secret_that_is_unused() {
+        let given = |name: &str, key: &str| -> Item {
+            let metadata = json!({"name": name, "labels": {label::SECRET_OF: "agency.a"}});
+            let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"key": key}});
+            serde_json::from_value(secret).unwrap()
+        };
+        let spec = json!({"agency": "a", "encryption": {"secretName": "used"}});
+        let node = json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Node", "metadata": {}, "spec": spec});
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        manifests
+            .nodes
+            .insert(NodeName::new("node-0").unwrap(), serde_json::from_value(node).unwrap());
+        let mut archive = archive("a-key", "Opaque").unwrap();
+        archive.items.push(given("saved", "old"));
+        let mut live = Vec::from(["used", "unused", "saved"].map(|name| given(name, "new")));
+        archive.ignore_unused(&manifests, &mut live);
+        assert_eq!(
+            archive.lacks(&live),
+            ["Secret/used", "the present content of Secret/saved"]
+        );
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::ConsortiumBackup;
-use althing_operator::controller::backup::node_secrets;
 use althing_operator::plan::KeyState;
 use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_operator::status::Reason;
@@ -18,7 +17,7 @@ use zeroize::Zeroizing;
 use crate::apply::{WriteError, Writer};
 use crate::child::ChildKind;
 use crate::driver::snapshot::NamespaceSnapshot;
-use crate::key_backup::archive::{Archive, GIVEN_KEY_FILES, Item, Kind};
+use crate::key_backup::archive::{Archive, Item, Kind, given_secrets};
 use crate::key_backup::contents::{fingerprints, genesis_title, stored, summarise};
 use crate::key_backup::decide::Situation;
 use crate::key_backup::recipients;
@@ -48,7 +47,7 @@ impl Survey {
     ) -> anyhow::Result<Self> {
         let state = &snapshot.state;
         let mut items = cached_items(snapshot);
-        let given = given_secrets(snapshot);
+        let given = given_secrets(&snapshot.cached.manifests);
         let unwatched = unwatched_secrets(snapshot, record, &items, &given);
         let mut bytes = 0;
         for name in &unwatched {
@@ -158,20 +157,6 @@ fn cached_items(snapshot: &NamespaceSnapshot) -> BTreeMap<String, Item> {
         Item::deserialize(body).ok()
     });
     live.filter(Item::is_kept).map(|item| (item.title(), item)).collect()
-}
-
-/// Returns the names of the users' Secrets with keys for the disks or ledger backups of nodes.
-fn given_secrets(snapshot: &NamespaceSnapshot) -> BTreeSet<String> {
-    let manifests = &snapshot.cached.manifests;
-    let secrets = manifests
-        .nodes
-        .keys()
-        .flat_map(|node| node_secrets(manifests, node, true));
-    let with_keys = secrets.filter(|it| it.files.iter().any(|file| GIVEN_KEY_FILES.contains(file)));
-    with_keys
-        .map(|it| it.name)
-        .filter(|name| name != BACKUP_SECRET)
-        .collect()
 }
 
 /// Returns the names of the Secrets that must be read because `cached` may lack them. Those of the last backup are among

@@ -20,7 +20,7 @@ use tracing::info;
 
 use super::survey::Survey;
 use crate::apply::{CreateOutcome, Target, WriteError};
-use crate::backup_pod::{BackupPod, PodOutcome, RESULT_FILE};
+use crate::backup_pod::{BackupPod, PodOutcome, key_backup_args};
 use crate::cache::Kind;
 use crate::child::{ChildBuilder, ChildKind, Retention};
 use crate::driver::context::Context;
@@ -212,13 +212,8 @@ impl Transfer<'_> {
         if let Some(fault) = Box::pin(given::backup_fault(&self.context.writer, manifests, owner, &access)).await? {
             return Ok(PodOutcome::Running { obstacle: Some(fault) });
         }
-        let mut args = vec![
-            "key-backup".to_owned(),
-            command.to_owned(),
-            format!("--target={}", json!(access.config)),
-            format!("--result={RESULT_FILE}"),
-        ];
-        args.extend(upload.map(|it| format!("--name={}", self.record.file_name(it.backup.number))));
+        let name = upload.map(|it| self.record.file_name(it.backup.number));
+        let mut args = key_backup_args(command, &access, name);
         let parts = upload.map(Upload::part_names).unwrap_or_default();
         args.extend_from_slice(&parts);
         let description = BackupPod {
