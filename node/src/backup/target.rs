@@ -67,7 +67,7 @@ pub(super) fn secret(folder: &Path, name: &str) -> anyhow::Result<Zeroizing<Stri
     };
     let text = std::fs::read_to_string(&file).map(Zeroizing::new).with_context(|| {
         format!(
-            "{} cannot be read; the Secret of {source} needs the key {name}",
+            "{} cannot be read; the Secret of {source} must exist and have the key {name}",
             file.display()
         )
     })?;
@@ -266,6 +266,16 @@ fn cause(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn empty_folder_is_reported_as_a_secret_that_may_be_missing() {
+        let folder = tempfile::tempdir().unwrap();
+        let error = secret(folder.path(), "access-key-id")
+            .map(drop)
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains("credentialsSecretName must exist"), "{error}");
+    }
 
     #[test]
     fn error_of_a_target_is_cut_down_to_its_cause() {

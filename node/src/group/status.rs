@@ -166,7 +166,8 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
         && let Some(why) = abstention(consensus)
     {
         // The only founder has nobody to ask for the height, and the group may have grown since.
-        return Some(format!("has had blocks, and this node has none; {why}"));
+        // After a restore, the operator marks new groups as begun too.
+        return Some(format!("may have had blocks, and this node has none; {why}"));
     }
     let knows_height = sync.highest.is_some() || consensus.sealers.len() == 1;
     let waits =
@@ -366,7 +367,7 @@ mod tests {
         assert!(
             unreadiness(&node(1), 0, &sync, &founder)
                 .unwrap()
-                .contains("has had blocks")
+                .contains("may have had blocks")
         );
         assert_eq!(unreadiness(&node(1), 10, &sync, &founder), None);
     }

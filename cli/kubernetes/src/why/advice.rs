@@ -241,7 +241,8 @@ fn of(reason: Reason) -> Advice {
         ),
         Reason::NoQuorum => (
             "bring the named sealers back in sync; if they are lost for good: kubectl althing recover. If they abstain because their \
-             disks are new, add --restored (docs/operations/ledger-backups.md)",
+             disks are new, add --restored. A new group in a restored namespace needs spec.local.startAtBlock0 instead \
+             (docs/operations/ledger-backups.md)",
             Operator,
         ),
         Reason::Forked => (
@@ -400,6 +401,11 @@ mod tests {
             assert!(found.unblock.len() > 10, "{reason:?}");
         }
         assert_eq!(advice("SomethingNew").unblock, "the message says what is missing");
+    }
+
+    #[test]
+    fn new_group_without_a_quorum_is_not_only_sent_to_a_recovery() {
+        assert!(advice("NoQuorum").unblock.contains("startAtBlock0"));
     }
 
     #[test]

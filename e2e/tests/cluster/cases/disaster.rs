@@ -199,9 +199,6 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
         repeated["created"] == json!([]) && repeated["openRestore"].is_null(),
         "{repeated}"
     );
-    // The rehearsal needs a backup of every ledger, and those of node-2 may have just begun.
-    let back_up = || reader.types("kubectl althing backup now -n trade");
-    home.eventually("a backup of every ledger", CONVERGED, back_up).await?;
     reader.types(&block(PAGE, "## Check the backups", "sh")?).await?;
     ensure!(
         consortium_status(home).await?["trusted"] == trusted,
