@@ -248,7 +248,8 @@ fn read_record(folder: &Path) -> Option<Record> {
 /// Asks the running node, from another process, for an immediate backup of the group in `folder`, and waits for the
 /// result. Fails if the group is not running or the backup fails.
 pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup> {
-    const DOES_NOT_RUN: &str = "the group does not run on this node; `status` says why";
+    const DOES_NOT_RUN: &str =
+        "the group does not run on this node, or the node needs a restart to begin its backups; `status` says why";
     let asked = folder.join(ASKED_FILE);
     let begun = folder.join(BEGUN_FILE);
     // Requests are serialised. A second one would overwrite the first, and could mistake the first's brief test of the

@@ -94,6 +94,7 @@ impl Fixture {
             restart_digest: B256::ZERO,
             secrets: Default::default(),
             key_providers: vec![],
+            backup_place: None,
         }
     }
 

@@ -182,6 +182,7 @@ impl Outcomes {
         let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
         let files = node_files(facts, own, (chain, &enforced.list), keys, &groups, &peers)?;
         let encryption = ctx.manifests.nodes.get(name).and_then(|it| it.spec.encryption.as_ref());
+        let backup = &own.spec.config.backup;
         let process = Process {
             namespace: ctx.manifests.namespace.clone(),
             node: name.clone(),
@@ -200,6 +201,7 @@ impl Outcomes {
             restart_digest: files.restart_digest,
             secrets: own.secrets.iter().map(GivenSecret::mount).collect(),
             key_providers: encryption.map(|it| it.providers()).unwrap_or_default(),
+            backup_place: backup.is_set().then(|| backup.place().map(str::to_owned)),
         };
         let network = NodeNetwork {
             node: name.clone(),

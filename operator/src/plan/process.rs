@@ -41,6 +41,9 @@ pub struct Process {
     /// The providers in `spec.encryption`: the current one, and then the previous one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_providers: Vec<KeyProvider>,
+    /// The server and the target of the node's ledger backups, if it takes any. `restart_digest` covers them too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup_place: Option<[String; 2]>,
 }
 
 impl Process {

@@ -179,6 +179,20 @@ fn failed_backup_is_a_condition_that_outlasts_a_missed_answer() {
 }
 
 #[test]
+fn backups_in_the_former_target_do_not_count() {
+    let (all, mut edge) = running_with_backups();
+    report_backups(&mut edge, None);
+    assert!(backed_up(&mut edge, &all, 0).starts_with("True BackedUp"));
+    let moved = with_backup(&all, |spec| {
+        backup(spec).target.as_mut().unwrap().s3 = serde_json::from_value(json!({"bucket": "other"})).unwrap();
+    });
+    let plan = edge.plan(&moved, "trade", now());
+    let condition = status(&plan).condition(ConditionType::LedgersBackedUp).unwrap();
+    assert_eq!(condition.reason, Reason::BackupPending);
+    assert_eq!(status(&plan).facts.last_backup_time, None);
+}
+
+#[test]
 fn failed_backup_blocks_no_disruption() {
     let (all, mut edge) = running_with_backups();
     report_backups(&mut edge, Some("the target is full"));

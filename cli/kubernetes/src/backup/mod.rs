@@ -206,7 +206,8 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     if !newer.is_empty() {
         let source = if options.file.is_some() { "file" } else { "backup" };
         output::line_to_stderr(&format!(
-            "althing: the {source} lacks {}, so a newer one is needed",
+            "althing: the {source} lacks {}, so a newer one is needed. If a Secret of yours has instead got a new key by mistake, \
+             delete that Secret and run this command again",
             newer.join(", ")
         ));
     }

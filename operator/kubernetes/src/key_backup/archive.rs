@@ -189,6 +189,12 @@ impl Item {
         Some(format!("{hash:.32}"))
     }
 
+    /// Returns a short hash of the key for ledger backups, if this is a user's Secret that has one.
+    pub(super) fn ledger_key_fingerprint(&self) -> Option<String> {
+        let key = self.data.get(backup::KEY_FILE).filter(|_| self.is_given())?;
+        Some(format!("{:.16}", hex::encode(keccak256(key))))
+    }
+
     /// Returns whether the object holds signed public data, which agencies exchange through their nodes.
     pub(super) fn is_gossip(&self) -> bool {
         self.data.contains_key(names::BUNDLE_FILE) || self.data.contains_key(names::ATTESTATIONS_FILE)

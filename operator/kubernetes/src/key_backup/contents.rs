@@ -1,13 +1,16 @@
 //! Summarises what a key backup would contain, and compares the namespace with its last backup. Keys are represented by
 //! their public keys, so the Secrets that the operator has generated are read only when a backup is written.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{Keccak256, keccak256};
 use althing_crds::v1alpha1::ConsortiumBackup;
+use althing_operator::controller::backup::node_secrets;
+use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::GroupName;
 use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_operator::plan::{Identity, Observed, SavedKeys};
+use althing_types::backup::KEY_FILE;
 use serde_json::json;
 
 use super::archive::{Item, Kind};
@@ -73,6 +76,20 @@ pub(crate) fn fingerprints(locations: &Locations, observed: &Observed) -> BTreeM
     keys.chain(genesis).collect()
 }
 
+/// Returns the `Kind/name` of each Secret whose key for ledger backups is saved, and is named by a Node. Another key in
+/// such a Secret would not open the existing ledger backups, so it must not displace the saved one.
+pub(crate) fn saved_ledger_keys(manifests: &NamespaceManifests, record: &Record) -> BTreeSet<String> {
+    let secrets = manifests
+        .nodes
+        .keys()
+        .flat_map(|node| node_secrets(manifests, node, true));
+    secrets
+        .filter(|it| it.files.contains(&KEY_FILE))
+        .map(|it| Kind::Secret.title(&it.name))
+        .filter(|title| record.saved().get(title).is_some_and(|it| !it.is_empty()))
+        .collect()
+}
+
 /// Summarises a backup of `items`, which are keyed by `Kind/name`. `present` is the result of [`fingerprints`].
 pub(crate) fn summarise(
     spec: &ConsortiumBackup,
@@ -86,7 +103,11 @@ pub(crate) fn summarise(
     digest.update(json!([spec.target, spec.recipients]).to_string());
     for (title, item) in items.iter().filter(|(_, it)| !it.is_backup_secret()) {
         // A key whose manifest is absent is not observed.
-        let fingerprint = present.get(title).or_else(|| record.saved().get(title));
+        let ledger_key = item.ledger_key_fingerprint();
+        let fingerprint = present
+            .get(title)
+            .or(ledger_key.as_ref())
+            .or_else(|| record.saved().get(title));
         let fingerprint = fingerprint.cloned().unwrap_or_default();
         let hasher = if item.is_gossip() { &mut gossip } else { &mut digest };
         hasher.update(json!([title, fingerprint, item.significant_data()]).to_string());
@@ -104,11 +125,56 @@ pub(crate) fn summarise(
 
 #[cfg(test)]
 mod tests {
+    use althing_operator::name::{Namespace, NodeName};
     use serde_json::{Value, from_value};
 
     use super::*;
     use crate::child::ChildKind;
+    use crate::key_backup::decide::{Action, Situation, decide};
+    use crate::key_backup::record::Backup;
     use crate::testing::Fixture;
+
+    #[test]
+    fn overwritten_ledger_key_does_not_displace_the_saved_one() {
+        let summary = |key: &str, record: &Record| {
+            let metadata = json!({"name": "own", "labels": {names::label::SECRET_OF: "node.a"}});
+            let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {KEY_FILE: key}});
+            let item: Item = from_value(secret).unwrap();
+            summarise(
+                &ConsortiumBackup::default(),
+                &[(item.title(), item)].into(),
+                &BTreeMap::new(),
+                record,
+            )
+        };
+        let record = Record::default().inside(&Backup {
+            number: 1,
+            time: jiff::Timestamp::UNIX_EPOCH,
+            contents: summary("old", &Record::default()),
+        });
+        let action = |named: &str, key: &str| {
+            let target = json!({"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"});
+            let spec = json!({"agency": "a", "backup": {"target": target, "encryptionKeySecretName": named}});
+            let node = json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Node", "metadata": {}, "spec": spec});
+            let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+            manifests
+                .nodes
+                .insert(NodeName::new("a").unwrap(), from_value(node).unwrap());
+            let situation = Situation {
+                uid: Some(record.uid.clone()),
+                contents: summary(key, &record),
+                suspect: saved_ledger_keys(&manifests, &record),
+                ..Situation::default()
+            };
+            decide(&record, &situation)
+        };
+        assert_eq!(action("own", "old"), Action::List);
+        assert_eq!(
+            action("own", "new"),
+            Action::AwaitObjects(vec!["Secret/own".to_owned()])
+        );
+        assert_eq!(action("other", "new"), Action::List);
+    }
 
     #[test]
     fn groups_and_recipients_change_the_summary_but_moving_checkpoints_do_not() {

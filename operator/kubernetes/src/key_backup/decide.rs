@@ -21,7 +21,7 @@ pub(crate) struct Situation {
     pub contents: Contents,
     /// The irreplaceable objects that the manifests need, by `Kind/name`.
     pub needed: BTreeSet<String>,
-    /// Those of them that may hold the wrong key, according to their owner's status.
+    /// Those of them whose key must equal the saved one: keys for ledger backups, and keys that their owner's status doubts.
     pub suspect: BTreeSet<String>,
     /// The hash of `spec.backup.target`.
     pub target: B256,

@@ -44,7 +44,7 @@ pub(crate) struct Contents {
     pub digest: B256,
     /// The hash of the signed public data, which other agencies can change as often as they like.
     pub gossip: B256,
-    /// The irreplaceable objects by `Kind/name`, each with the fingerprint of its public key or genesis if that is known.
+    /// The irreplaceable objects by `Kind/name`, each with the fingerprint of its key or genesis if that is known.
     pub keys: BTreeMap<String, String>,
 }
 

@@ -35,6 +35,9 @@ pub struct PodProcess {
     /// The providers in `spec.encryption`: the current one, and then the previous one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_providers: Vec<KeyProvider>,
+    /// The server and the target of the node's ledger backups, if it takes any. `restart_digest` covers them too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup_place: Option<[String; 2]>,
 }
 
 impl PodProcess {
@@ -50,6 +53,7 @@ impl PodProcess {
             restart_digest: process.restart_digest,
             secrets: process.secrets.clone(),
             key_providers: process.key_providers.clone(),
+            backup_place: process.backup_place.clone(),
         }
     }
 
@@ -81,6 +85,7 @@ impl PodProcess {
             restart_digest: self.restart_digest,
             secrets: self.secrets,
             key_providers: self.key_providers,
+            backup_place: self.backup_place,
         }
     }
 }

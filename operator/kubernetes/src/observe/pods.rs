@@ -88,6 +88,7 @@ impl PodObserver<'_> {
             restart_digest: B256::ZERO,
             secrets: BTreeSet::new(),
             key_providers: vec![],
+            backup_place: None,
         })
     }
 

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use super::StatusContext;
 use crate::controller::backup;
 use crate::name::NodeName;
+use crate::plan::disruption::Rule;
 use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Obstacle, Reason, StatusFacts};
 use crate::verification;
 
@@ -19,6 +20,9 @@ impl StatusContext<'_> {
     /// Returns the time of the oldest among the latest successful backups of the node's groups, or `None` if a group
     /// has none. Returns `known`, the previous value, while the node does not report on every group.
     pub(super) fn last_backup_time(&self, node: &NodeName, known: Option<Timestamp>) -> Option<Timestamp> {
+        if self.has_outdated_target(node) {
+            return None;
+        }
         let Some(report) = self.current_report(node) else {
             return known;
         };
@@ -30,6 +34,17 @@ impl StatusContext<'_> {
             .keys()
             .all(|id| report.backups.contains_key(id) && !is_opening(report, *id));
         if is_whole { oldest } else { known }
+    }
+
+    /// Returns whether the node was started with another backup target than it should have, or with none. Its reports
+    /// then say nothing about the target from which it would be restored.
+    fn has_outdated_target(&self, node: &NodeName) -> bool {
+        let Ok(Some(access)) = backup::of_node(self.ctx.manifests, node) else {
+            return false;
+        };
+        let wanted = Some(access.config.place().map(str::to_owned));
+        let found = self.ctx.observed.processes.get(node);
+        found.is_some_and(|it| it.process.backup_place != wanted)
     }
 
     /// Builds a Node's `LedgersBackedUp` condition from its report and the new `facts` of its status. Returns `None` if
@@ -52,6 +67,12 @@ impl StatusContext<'_> {
                 .and_then(|it| it.condition(kind))
                 .filter(|it| it.reason == reason)
         };
+
+        // Unlike a rolling restart, this wait does not end by itself.
+        if self.has_outdated_target(node) && facts.blocked_by.as_deref() == Some(Rule::AnnouncedPauseOnly.id()) {
+            let text = "the node writes no backup to this target until it is restarted; set spec.local.pauseUntil on the Group that its condition RestartPending names";
+            return update(ConditionStatus::False, Reason::BackupFailed, text);
+        }
 
         let backups: Vec<_> = self.current_report(node).into_iter().flat_map(of_open_groups).collect();
         if let Some((id, why)) = backups.iter().find_map(|(id, it)| Some((id, it.error.as_ref()?))) {

@@ -170,6 +170,7 @@ impl World {
             restart_digest: B256::ZERO,
             secrets: Default::default(),
             key_providers: vec![],
+            backup_place: None,
         }
     }
 

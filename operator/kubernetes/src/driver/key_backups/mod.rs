@@ -165,7 +165,10 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
         Action::AwaitObjects(lost) => {
             context.queue.push_after(transfer.namespace(), POLL_WAITING);
             let lost = abridge_list(lost.iter()).join(", ");
-            let text = format!("no backup is written, because it would lose the saved {lost}; run {restore}");
+            let text = format!(
+                "no backup is written, because it would lose the saved {lost}; run {restore}. If an encryption-key was \
+                 overwritten, delete its Secret first; a new key needs a Secret with a new name"
+            );
             return Ok(Step::Settled(required(text)));
         }
         Action::AwaitDecision(number) => {

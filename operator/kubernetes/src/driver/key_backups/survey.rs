@@ -19,7 +19,7 @@ use crate::apply::{WriteError, Writer};
 use crate::child::ChildKind;
 use crate::driver::snapshot::NamespaceSnapshot;
 use crate::key_backup::archive::{Archive, GIVEN_KEY_FILES, Item, Kind};
-use crate::key_backup::contents::{fingerprints, genesis_title, stored, summarise};
+use crate::key_backup::contents::{fingerprints, genesis_title, saved_ledger_keys, stored, summarise};
 use crate::key_backup::decide::Situation;
 use crate::key_backup::recipients;
 use crate::key_backup::record::Record;
@@ -61,7 +61,7 @@ impl Survey {
         let groups = snapshot.cached.manifests.groups.keys();
         let mut needed: BTreeSet<_> = groups.map(genesis_title).collect();
         needed.extend(given.iter().map(|name| Kind::Secret.title(name)));
-        let mut suspect = BTreeSet::new();
+        let mut suspect = saved_ledger_keys(&snapshot.cached.manifests, record);
         let statuses = &snapshot.plan.statuses;
         let mismatched: BTreeSet<_> = statuses
             .iter()

@@ -165,5 +165,6 @@ fn process(i: usize, operator: usize) -> Process {
         restart_digest: B256::ZERO,
         secrets: Default::default(),
         key_providers: vec![],
+        backup_place: None,
     }
 }
