@@ -680,6 +680,44 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: backup-targets.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - ledgernodes
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?backup.?target) == (oldObject == null ? optional.none() : oldObject.spec.?backup.?target) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed())"
+    message: >-
+      spec.backup.target decides which servers get the node's credentials. Setting,
+      changing or deleting it needs the right to create pods in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: backup-targets.althing.dev
+spec:
+  policyName: backup-targets.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: copied-configs.althing.dev
 spec:
   failurePolicy: Fail
