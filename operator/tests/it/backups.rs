@@ -188,7 +188,9 @@ fn backups_in_the_former_target_do_not_count() {
     });
     let plan = edge.plan(&moved, "trade", now());
     let condition = status(&plan).condition(ConditionType::LedgersBackedUp).unwrap();
-    assert_eq!(condition.reason, Reason::BackupPending);
+    // One of the node's groups tolerates no fault, so the restart waits for a person.
+    assert_eq!(condition.reason, Reason::BackupFailed);
+    assert!(condition.message.contains("pauseUntil"), "{condition:?}");
     assert_eq!(status(&plan).facts.last_backup_time, None);
 }
 

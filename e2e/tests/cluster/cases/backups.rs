@@ -71,9 +71,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     let Scene { operator, ledger, .. } = Scene::from_text(&home, &git, 4, Options::default()).await?;
 
     let secret = block(PAGE, "## Set it up", "")?;
-    let secret = secret.replace("=ID", &format!("={}", S3::ACCESS_KEY));
-    let secret = secret.replace("=SECRET", &format!("={}", S3::SECRET_KEY));
-    reader.types(&secret).await?;
+    reader.types(&with_credentials(&secret)).await?;
     let mut node: Value = serde_yaml::from_str(&block(PAGE, "## Set it up", "yaml")?)?;
     node["spec"]["backup"]["target"]["s3"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
     let git = git.replace(NODE_0, &format!("{NODE_0}backup: {}, ", node["spec"]["backup"]));
@@ -113,7 +111,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         anyhow::bail!("{PAGE} has other steps: {steps:?}")
     };
     let (restore, apply) = restore.split_at(restore.find("kubectl apply").context("no manifests are applied")?);
-    let restored = reader.types(restore).await;
+    let restored = reader.types(&with_credentials(restore)).await;
     // So that it goes with the case.
     case.another_namespace("lost").await?;
     let restored = restored?;
@@ -163,6 +161,13 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     case.eventually("node-4 to get a key", CONVERGED, || node_id(&home, "node-4"))
         .await?;
     operator.stop().await
+}
+
+/// Replaces the placeholders in a page's commands with the credentials of the test server.
+pub(super) fn with_credentials(commands: &str) -> String {
+    commands
+        .replace("=ID", &format!("={}", S3::ACCESS_KEY))
+        .replace("=SECRET", &format!("={}", S3::SECRET_KEY))
 }
 
 /// Applies a Group and a Node that the backup of the keys does not know.

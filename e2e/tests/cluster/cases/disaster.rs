@@ -15,7 +15,7 @@ use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use super::backups::{Reader, block};
+use super::backups::{Reader, block, with_credentials};
 use super::cert_manager;
 use super::consortium::{group, manifests, node, node_id, whole};
 use super::deletion::ends;
@@ -88,9 +88,7 @@ impl Git {
 async fn set_up(reader: &Reader, s3: &S3, host: &str) -> anyhow::Result<(Value, String)> {
     let section = "## Set up backups";
     let recipient = reader.types(&block(PAGE, section, "sh")?).await?;
-    let credentials = block(PAGE, section, "")?
-        .replace("=ID", &format!("={}", S3::ACCESS_KEY))
-        .replace("=SECRET", &format!("={}", S3::SECRET_KEY));
+    let credentials = with_credentials(&block(PAGE, section, "")?);
     reader.types(&credentials).await?;
     let mut consortium: Value = serde_yaml::from_str(&block(PAGE, section, "yaml")?)?;
     let mut backup = consortium["spec"]["backup"].take();

@@ -19,6 +19,17 @@ pub(crate) async fn genesis_mismatch_blocks_group_and_names_field(case: Case) ->
     let right = group(1, &TWO_AGENCIES_NODES, &["agency-a", "agency-b"]);
     let mut other = right.clone();
     other["spec"]["genesis"]["gasLimit"] = json!(200_000_000);
+    // Running nodes could deliver A's signature before B has made its own, and B would then sign nothing.
+    b.case
+        .patch("consortium/trade", &json!({"spec": {"suspend": true}}))
+        .await?;
+    case.eventually("the nodes of B to stop", CONVERGENCE, || async {
+        for node in b.nodes() {
+            ensure!(b.case.get(&format!("pod/{node}-0")).await?.is_none(), "{node} runs");
+        }
+        Ok(())
+    })
+    .await?;
     a.put("group-1.yaml", &right.to_string()).await?;
     b.put("group-1.yaml", &other.to_string()).await?;
     for home in [a, b] {
@@ -27,6 +38,9 @@ pub(crate) async fn genesis_mismatch_blocks_group_and_names_field(case: Case) ->
     // Both bundles are made before either is read: who sees a difference signs nothing new.
     let of_a = a.bundle(&["--for", "agency-b"]).await?;
     let of_b = b.bundle(&["--for", "agency-a"]).await?;
+    b.case
+        .patch("consortium/trade", &json!({"spec": {"suspend": null}}))
+        .await?;
     a.import("agency-b", &of_b, &[]).await?;
     b.import("agency-a", &of_a, &[]).await?;
     for (home, another) in [(a, "agency-b"), (b, "agency-a")] {
