@@ -84,6 +84,16 @@ async fn vault_wraps_the_key_is_rotated_and_may_be_late() {
         .run(&["write", "transit/keys/althing/config", "min_decryption_version=2"])
         .unwrap();
 
+    // Another provider needs a restart, which a group of one sealer allows only in a pause.
+    let until = jiff::Timestamp::now() + jiff::SignedDuration::from_mins(30);
+    let mut restart_with = async |provider: Value| {
+        manifests.key_providers.insert(0, provider);
+        let pause = format!("  local: {{pauseUntil: \"{until:.0}\"}}\n  genesis:");
+        let text = manifests.render().replace("  genesis:", &pause);
+        std::fs::write(consortium.manifests().join("consortium.yaml"), text).unwrap();
+        consortium.up().await.unwrap();
+    };
+
     // From Vault to a key, back to Vault, and to another transit key.
     let in_secret = json!({"secretName": "disk-0"});
     for (previous, mut next, wrapper) in [
@@ -92,14 +102,10 @@ async fn vault_wraps_the_key_is_rotated_and_may_be_late() {
         (in_vault("althing"), in_vault("other"), "vault:v1"),
     ] {
         next["previous"] = previous;
-        manifests.key_providers.insert(0, next);
-        manifests.write(consortium.manifests()).unwrap();
-        consortium.up().await.unwrap();
+        restart_with(next).await;
         is_wrapped_by(&consortium.member(0).unwrap(), wrapper).await;
     }
-    manifests.key_providers.insert(0, in_vault("other"));
-    manifests.write(consortium.manifests()).unwrap();
-    consortium.up().await.unwrap();
+    restart_with(in_vault("other")).await;
     let node = consortium.member(0).unwrap();
     assert!(!node.folder.join("encryption/key").exists());
 
