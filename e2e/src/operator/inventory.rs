@@ -213,6 +213,8 @@ fn general(value: &Value, namespace: &str, is_secret: bool) -> Value {
             let is_signed = map.contains_key("signature");
             let is_kept = |key: &str| match key {
                 "lastTransitionTime" | "observedGeneration" | "nodePort" => false,
+                // Gossip determines this list, not the manifests.
+                "unknownAgencies" => false,
                 "sequence" => !is_signed,
                 "bundle" => !map[key].is_number(),
                 // A checkpoint comes with a group's first block, which no condition waits for.
