@@ -23,11 +23,13 @@ const AWS_AUDIENCE: &str = "sts.amazonaws.com";
 const AZURE_AUDIENCE: &str = "api://AzureADTokenExchange";
 const DEFAULT_VERIFY_INTERVAL: SignedDuration = SignedDuration::from_hours(7 * 24);
 
-/// Returns the `spec.backup` that protects the namespace, with the name of its Consortium. If several Consortiums have
-/// one, which is refused, the oldest counts.
+/// Returns the `spec.backup` that protects the namespace, with the name of its Consortium. Only the oldest Consortium
+/// can declare it, so one that is added later cannot redirect the keys and ledgers of the first.
 pub fn declared(manifests: &NamespaceManifests) -> Option<(&ConsortiumName, &ConsortiumBackup)> {
-    let declaring = manifests.consortiums.iter().filter(|(_, it)| it.spec.backup.is_some());
-    let (name, object) = declaring.min_by_key(|(_, it)| it.metadata.creation_timestamp.as_ref().map(|time| time.0))?;
+    let (name, object) = manifests.consortiums.iter().min_by_key(|(_, it)| {
+        let created = it.metadata.creation_timestamp.as_ref().map(|time| time.0);
+        (created, it.spec.backup.is_none())
+    })?;
     Some((name, object.spec.backup.as_ref()?))
 }
 
@@ -103,13 +105,12 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
         &mut BackupConfig::default(),
     )?;
     let accepted = accepted.and_then(|text| read_spec::<ConsortiumSpec>("Consortium", text)?.backup);
+    let is_in_force = accepted.is_some() && declared(ctx.manifests).is_some_and(|(oldest, _)| oldest == name);
+    if !is_in_force && let Some(other) = ctx.manifests.consortiums.keys().find(|other| *other != name) {
+        return Err(shared(other));
+    }
     if accepted.as_ref() == Some(backup) {
         return Ok(());
-    }
-    if accepted.is_none()
-        && let Some(other) = ctx.manifests.consortiums.keys().find(|other| *other != name)
-    {
-        return Err(shared(other));
     }
     let field = "spec.backup.serviceAccountName";
     let account = backup.service_account_name.as_deref();

@@ -144,6 +144,7 @@ fn consortium_with_backups_shares_its_namespace_with_no_other() {
         changed(all, "trade", |namespace| {
             let mut second = namespace.consortiums["trade"].clone();
             second.metadata.name = Some("wine".to_owned());
+            second.metadata.creation_timestamp = from_value(json!(now())).unwrap();
             second.spec.chain_id += 1;
             second.spec.backup = backup;
             namespace
@@ -161,6 +162,11 @@ fn consortium_with_backups_shares_its_namespace_with_no_other() {
     let (mut edge, _) = running(&with_second(&sample(), None));
     let plan = edge.plan(&with_second(&all, None), "trade", now());
     assert_refused(&plan, "trade", "Consortium wine is here too");
+
+    let (mut edge, _) = running(&sample());
+    let plan = edge.plan(&with_second(&sample(), Some(shared())), "trade", now());
+    assert_refused(&plan, "wine", "Consortium trade is here too");
+    assert!(!config(&plan, "node-0").is_set());
 }
 
 #[test]
