@@ -13,7 +13,7 @@ use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
-use althing_types::{Address, B256, FaultModel, NodeId, Recovery, SealerSet};
+use althing_types::{Address, B256, FaultModel, GroupId, NodeId, Recovery, SealerSet};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
@@ -83,14 +83,15 @@ type Survivor = (NodeName, ChainView, B256);
 
 /// Returns the running member of a group that has the most blocks, or `None` if there is none.
 ///
-/// Unless `only_warns`, a running member that does not report its state is an error. It may have reported later blocks
-/// to clients, which restarting the group from an earlier block would discard.
+/// Unless `only_warns`, a running member that does not report its state is an error if it may have later blocks.
+/// It may have reported them to clients, and restarting the group from an earlier block would discard them.
 async fn newest_survivor(
     backend: &dyn Backend,
     group: &GroupName,
     only_warns: bool,
 ) -> anyhow::Result<Option<Survivor>> {
     let mut survivors = vec![];
+    let mut silent = vec![];
     for RunningNode { name, groups, .. } in backend.inventory()?.running {
         let Some((id, _)) = groups.iter().find(|(_, it)| it == group) else {
             continue;
@@ -100,20 +101,32 @@ async fn newest_survivor(
             .await;
         match answer.and_then(|it| Ok((rpc::parse_state(&it)?, rpc::parse_hash(&it)?))) {
             Ok((state, hash)) => survivors.push((name, state, hash)),
-            Err(error) if only_warns => output::line_to_stderr(&format!(
-                "warning: Node {name} runs and may have the newest block: {error:#}"
-            )),
-            Err(error) => {
-                bail!(
-                    "Node {name} runs and may have the newest block, but it does not answer ({error:#}). Wait for it or \
-                     restart it; --force gives up any blocks that only this node has"
-                )
-            }
+            Err(error) => silent.push((name, GroupId::try_from(*id)?, error)),
         }
     }
-    Ok(survivors
+    let newest = survivors
         .into_iter()
-        .min_by_key(|(_, state, _)| Reverse(state.now.height)))
+        .min_by_key(|(_, state, _)| Reverse(state.now.height));
+    // A node refuses the request until its ledger has the block that admitted it, but it still reports its height.
+    if let Some((_, state, _)) = newest.as_ref().filter(|_| !silent.is_empty()) {
+        let status = NamespaceStatus::of(&backend.observe().await?);
+        silent.retain(|(name, id, _)| {
+            let host = status.hosts(*id).find(|(node, _)| node.name == *name);
+            let height = host.and_then(|(_, member)| member.height);
+            height.is_none_or(|height| height > state.now.height)
+        });
+    }
+    for (name, _, error) in silent {
+        ensure!(
+            only_warns,
+            "Node {name} runs and may have the newest block, but it does not answer ({error:#}). Wait for it or \
+             restart it; --force gives up any blocks that only this node has"
+        );
+        output::line_to_stderr(&format!(
+            "warning: Node {name} runs and may have the newest block: {error:#}"
+        ));
+    }
+    Ok(newest)
 }
 
 /// What this namespace knows about a group that is to be restarted after losing its quorum, including its genesis and
