@@ -89,7 +89,8 @@ impl Tester {
             if number >= count && (count < USUAL || tester.compared > 0) {
                 break;
             }
-            if tester.past.len() >= EACH {
+            // A consortium with lasting changes, such as open votes, cannot be compared with a new one.
+            if tester.past.len() >= EACH || (number >= count && !tester.is_pristine) {
                 tester.anew().await?;
             }
             let change = tester.draw(&mut dice, number)?;
@@ -166,7 +167,7 @@ impl Tester {
         let is_of_strangers = change.0.iter().any(|edit| STRANGERS.contains(&edit.name.as_str()));
         let is_named = changed.values().any(|spec| spec.to_string().contains("\"$"));
         let is_comparable = !is_unseen && !is_kept && !is_of_strangers && !is_named;
-        if is_well && is_comparable && (self.is_pristine || self.compared == 0) {
+        if is_well && is_comparable && self.is_pristine {
             self.is_pristine = false;
             self.compared += 1;
             broken.extend(self.is_as_if_made_so(number, &changed, &under).await?);
