@@ -129,8 +129,7 @@ async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec
         .collect()
 }
 
-/// Warns if the namespace has a group, but no Consortium declares a backup of the keys. If ledgers are backed up, this is a
-/// problem, because their owner expects to survive the loss of the namespace.
+/// Warns if the namespace has a group, but no Consortium declares a backup of the keys.
 fn keys_unprotected(snapshot: &NamespaceSnapshot, subject: Subject) -> Option<Finding> {
     let manifests = &snapshot.manifests;
     if manifests.groups.is_empty() || backup::declared(manifests).is_some() {
@@ -139,10 +138,6 @@ fn keys_unprotected(snapshot: &NamespaceSnapshot, subject: Subject) -> Option<Fi
     let why = "no Consortium has spec.backup. If the namespace is lost, its manifests bring back an empty chain with new keys and \
                the same chain id";
     let advice = "add spec.backup to the Consortium (docs/operations/backup.md)";
-    let mut nodes = manifests.nodes.keys();
-    if nodes.any(|node| matches!(backup::of_node(manifests, node), Ok(Some(_)))) {
-        return Some(Finding::problem(subject, Symptom::KeysUnprotected, why, advice));
-    }
     Some(Finding::warning(subject, Symptom::KeysUnprotected, why, advice))
 }
 

@@ -141,7 +141,8 @@ pub(super) fn check_node(backup: &NodeBackup) -> Outcome<()> {
     )
 }
 
-/// Fails if a node that runs in a pod must not use its target, or the account that it inherits with that target.
+/// Fails if a node that runs in a pod must not use its target, or the account that it inherits with that target. A target
+/// of its own also requires that the namespace's keys are backed up.
 pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> Outcome<()> {
     let Some(spec) = manifests.nodes.get(node).map(|it| &it.spec) else {
         return Ok(());
@@ -182,6 +183,12 @@ pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
             "nothing",
             accepted,
         ));
+    }
+    // Only a key backup tells the operator that an empty namespace is a lost one.
+    if declared(manifests).is_none() {
+        let text = "spec.backup: ledger backups also need spec.backup in the Consortium, which backs up the keys. Without it, \
+                    a lost namespace would come back as a new, empty chain (docs/operations/backup.md)";
+        return Err(Hold::pending(Reason::ReferenceMissing, text));
     }
     Ok(())
 }

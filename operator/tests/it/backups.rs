@@ -11,7 +11,7 @@ use althing_types::{B256, CheckpointFile};
 use jiff::SignedDuration;
 use serde_json::json;
 
-use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};
+use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample, with_key_backups};
 
 /// node-3 is in groups 1 and 2.
 const NODE: &str = "node-3";
@@ -22,8 +22,9 @@ fn backup(spec: &mut NodeSpec) -> &mut NodeBackup {
 }
 
 fn with_backup(all: &Manifests, change: impl FnOnce(&mut NodeSpec)) -> Manifests {
-    changed(all, "trade", |namespace| {
+    changed(&with_key_backups(all), "trade", |namespace| {
         let spec = &mut namespace.nodes.get_mut(NODE).unwrap().spec;
+        spec.backup = None;
         backup(spec);
         change(spec);
     })
@@ -102,6 +103,25 @@ fn node_stays_as_it_is_when_its_backups_cannot_work() {
         );
         assert!(!config(&plan).is_set());
     }
+}
+
+#[test]
+fn pod_backs_up_no_ledger_unless_the_keys_are_backed_up_too() {
+    let all = changed(&with_backup(&sample(), |_| ()), "trade", |namespace| {
+        namespace.consortiums.get_mut("trade").unwrap().spec.backup = None;
+    });
+    let (_, mut running) = running_in_cluster();
+    let (_, plan) = running.converge(&all, "trade", now());
+    let ready = status(&plan).condition(ConditionType::Ready).unwrap();
+    assert!(ready.message.contains("spec.backup in the Consortium"), "{ready:?}");
+    assert!(!config(&plan).is_set());
+
+    let (_, plan) = new_cluster().converge(&all, "trade", now());
+    assert!(plan.desired.processes.iter().all(|it| it.node != node(NODE)));
+
+    // On one machine, the keys are in the state folder and no manifest declares their backup.
+    let (_, plan) = MemoryEdge::default().converge(&all, "trade", now());
+    assert!(config(&plan).is_set());
 }
 
 #[test]

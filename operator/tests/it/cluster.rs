@@ -353,7 +353,7 @@ fn nodes_that_cannot_open_their_groups_get_a_correction() {
             ..Default::default()
         };
     }
-    let corrected = changed(&all, "trade", |namespace| {
+    let corrected = changed(&crate::support::with_key_backups(&all), "trade", |namespace| {
         let backup = serde_json::json!({"target": {"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"}, "encryptionKeySecretName": "key"});
         for object in namespace.nodes.values_mut() {
             object.spec.backup = Some(serde_json::from_value(backup.clone()).unwrap());

@@ -9,7 +9,7 @@ use althing_types::store::{StoreState, StoreStatus};
 use serde_json::{Value, json};
 
 use crate::gate::assert_disruptions_go_on;
-use crate::support::{MemoryEdge, changed, node, now, running_in_cluster};
+use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, with_key_backups};
 
 const NODE: &str = "node-1";
 
@@ -59,6 +59,7 @@ fn held(edge: &mut MemoryEdge, all: &Manifests) -> Option<String> {
 #[test]
 fn changes_wait_while_the_data_key_fails() {
     let (all, mut edge) = with_sealed_vault();
+    let all = with_key_backups(&all);
     for (field, value) in [
         ("image", json!("node:2")),
         ("log", json!({"maxFileSizeMb": 7})),

@@ -371,6 +371,19 @@ pub(crate) fn changed(all: &Manifests, namespace: &str, change: impl FnOnce(&mut
     all
 }
 
+/// Gives the Consortium a `spec.backup`, and switches the ledger backups of all nodes off. On Kubernetes, a node can then
+/// get a backup target of its own.
+pub(crate) fn with_key_backups(all: &Manifests) -> Manifests {
+    changed(all, "trade", |namespace| {
+        let target = serde_json::json!({"s3": {"bucket": "keys"}, "credentialsSecretName": "keys"});
+        let backup = serde_json::json!({"target": target, "recipients": ["age1a"]});
+        namespace.consortiums.get_mut("trade").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
+        for node in namespace.nodes.values_mut() {
+            node.spec.backup = serde_json::from_value(serde_json::json!({"disabled": true})).unwrap();
+        }
+    })
+}
+
 /// A node's name.
 pub(crate) fn node(name: &str) -> NodeName {
     NodeName::new(name).unwrap()

@@ -49,12 +49,44 @@ impl Reader {
     }
 }
 
+/// Returns `git` with a Consortium that backs up to the S3 server at `endpoint`, and with nodes other than node-0 that have
+/// no backups. It also stores the credentials, and leaves the private key in the reader's file `recipient.key`.
+pub(super) async fn with_key_backups(
+    case: &Case,
+    reader: &Reader,
+    git: &str,
+    endpoint: &str,
+) -> anyhow::Result<String> {
+    store_credentials(case).await?;
+    reader.types("age-keygen -o recipient.key").await?;
+    let recipient = reader.types("age-keygen -y recipient.key").await?;
+    let bucket = json!({"bucket": S3::BUCKET, "prefix": "consortium", "endpoint": endpoint});
+    let backup = json!({"target": {"s3": bucket, "credentialsSecretName": "bucket"}, "recipients": [recipient.trim()]});
+    let mut git = git.replacen("chainId:", &format!("backup: {backup}\n  chainId:"), 1);
+    for node in 1..4 {
+        let spec = format!("{{name: node-{node}}}\nspec: {{");
+        git = git.replace(&spec, &format!("{spec}backup: {{disabled: true}}, "));
+    }
+    Ok(git)
+}
+
+/// Creates the Secret `bucket`, with which the Consortium reaches the test server.
+async fn store_credentials(case: &Case) -> anyhow::Result<()> {
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret",
+        "metadata": {"name": "bucket", "labels": {"althing.dev/secret-of": "consortium.trade"}},
+        "stringData": {"access-key-id": S3::ACCESS_KEY, "secret-access-key": S3::SECRET_KEY},
+    });
+    case.apply(&secret.to_string()).await.map(drop)
+}
+
 /// The first block of a section, with `""` for no language.
 pub(super) fn block(page: &str, section: &str, language: &str) -> anyhow::Result<String> {
     Ok(Page::read(page)?.section(section)?.blocks(language)?.remove(0))
 }
 
-/// Issue 61, done when 2. Only node-0 has backups, and its disk is encrypted under a data key that is lost with it.
+/// Only node-0 has ledger backups, in a target of its own. Its disk is encrypted under a data key that is lost with it. The
+/// keys return from a file.
 pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Case) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
@@ -69,12 +101,23 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     reader.types(&encrypt).await?;
     let git = manifests(4).replace(NODE_0, &format!("{NODE_0}encryption: {{secretName: node-0-disk}}, "));
     let Scene { operator, ledger, .. } = Scene::from_text(&home, &git, 4, Options::default()).await?;
+    let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
+    ensure!(doctor.contains("no Consortium has spec.backup"), "{doctor}");
 
     let secret = block(PAGE, "## Set it up", "")?;
     reader.types(&with_credentials(&secret)).await?;
-    let mut node: Value = serde_yaml::from_str(&block(PAGE, "## Set it up", "yaml")?)?;
-    node["spec"]["backup"]["target"]["s3"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
-    let git = git.replace(NODE_0, &format!("{NODE_0}backup: {}, ", node["spec"]["backup"]));
+    let endpoint = format!("http://{host}:{}", s3.port());
+    let mut documented: Value = serde_yaml::from_str(&block(PAGE, "## Set it up", "yaml")?)?;
+    documented["spec"]["backup"]["target"]["s3"]["endpoint"] = json!(endpoint);
+    let git = git.replace(NODE_0, &format!("{NODE_0}backup: {}, ", documented["spec"]["backup"]));
+    home.apply(&git).await?;
+    case.eventually("node-0 to ask for a backup of the keys", CONVERGED, || async {
+        let status = Object::node(&home, "node-0").get().await?["status"].to_string();
+        ensure!(status.contains("spec.backup in the Consortium"), "{status}");
+        Ok(())
+    })
+    .await?;
+    let git = with_key_backups(&home, &reader, &git, &endpoint).await?;
     home.apply(&git).await?;
     case.eventually("the backup of the start, and the mark", CONVERGED, || async {
         let node = Object::node(&home, "node-0").get().await?;
@@ -87,8 +130,8 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         Ok(())
     })
     .await?;
-    let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
-    ensure!(doctor.contains("spec.backup"), "{doctor}");
+    home.condition("althing.dev/v1alpha1/Consortium", "trade", "KeysBackedUp", CONVERGED)
+        .await?;
     let keys = block("operations/key-backups.md", "## Back up to a file", "sh")?;
     reader.types(&keys).await?;
 
@@ -115,6 +158,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     // So that it goes with the case.
     case.another_namespace("lost").await?;
     let restored = restored?;
+    store_credentials(&home).await?;
     let operator = Operator::start(&home).await?;
     let in_git = reader.shell.folder().join("YOUR-MANIFESTS");
     std::fs::write(&in_git, &git)?;
@@ -148,7 +192,10 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     ensure!(ledger.rpc("node-0").await?.receipt(lost).await?.is_none());
     let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
     ensure!(said.contains("is sound"), "{said}");
-    objects_newer_than_the_keys_wait(&home).await?;
+    home.apply(&node("node-4", "backup: {disabled: true}")).await?;
+    Object::node(&home, "node-4")
+        .wait_for_condition("Stalled", "KeyMissing", CONVERGED)
+        .await?;
 
     let record = home.get("configmap/althing.restore").await?.unwrap_or_default();
     let id = record["data"]["id"].as_str().context("the restore has no id")?;
@@ -160,6 +207,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         .await?;
     case.eventually("node-4 to get a key", CONVERGED, || node_id(&home, "node-4"))
         .await?;
+    newer_group_does_not_start_at_block_0(&home).await?;
     operator.stop().await
 }
 
@@ -170,8 +218,8 @@ pub(super) fn with_credentials(commands: &str) -> String {
         .replace("=SECRET", &format!("={}", S3::SECRET_KEY))
 }
 
-/// Applies a Group and a Node that the backup of the keys does not know.
-async fn objects_newer_than_the_keys_wait(home: &Case) -> anyhow::Result<()> {
+/// Applies a Group that the backup of the keys does not know.
+async fn newer_group_does_not_start_at_block_0(home: &Case) -> anyhow::Result<()> {
     home.apply(&group("group-2", 2, "sealers: [node-3]")).await?;
     let files = home.eventually("node-3 to get group 2", CONVERGED, || async {
         let files = home.get("configmap/node-3-config").await?.unwrap_or_default();
@@ -183,10 +231,6 @@ async fn objects_newer_than_the_keys_wait(home: &Case) -> anyhow::Result<()> {
         files["data"]["group.2.checkpoint"].is_string(),
         "group 2 may start at block 0"
     );
-    home.apply(&node("node-4", "")).await?;
-    Object::node(home, "node-4")
-        .wait_for_condition("Stalled", "KeyMissing", CONVERGED)
-        .await?;
     Ok(())
 }
 

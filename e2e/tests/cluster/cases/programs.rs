@@ -9,14 +9,14 @@ use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::consortium::{Running, gone, whole};
+use super::backups::{NODE_0, Reader, with_key_backups};
+use super::consortium::{Running, gone, manifests, whole};
 use super::kubectl::Plugin;
 use super::scene::CONVERGED;
 
 /// The kinds of findings that are not compared: those about Kubernetes objects, and those that depend on the test machine's disk.
-const IGNORED: [&str; 8] = [
+const IGNORED: [&str; 7] = [
     "condition",
-    "keysUnprotected",
     "namespaceUnprotected",
     "noOperator",
     "operatorUnknown",
@@ -67,8 +67,9 @@ async fn break_cluster(case: &Case, endpoint: &str) -> anyhow::Result<()> {
         "target": {"s3": {"bucket": "no-such-bucket", "endpoint": endpoint}, "credentialsSecretName": "ledger-backups"},
         "encryptionKeySecretName": "ledger-backups",
     });
-    case.patch("ledgernode/node-0", &json!({"spec": {"backup": backup}}))
-        .await?;
+    let git = manifests(4).replace(NODE_0, &format!("{NODE_0}backup: {backup}, "));
+    let git = with_key_backups(case, &Reader::of(case)?, &git, endpoint).await?;
+    case.apply(&git).await?;
     let plugin = Plugin::new(case)?;
     case.eventually("node-0 to restart and attempt a backup", CONVERGED, || async {
         let doctor = plugin.run(&["doctor"]).await?;

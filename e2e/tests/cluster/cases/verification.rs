@@ -7,7 +7,7 @@ use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::json;
 
-use super::backups::{Reader, block};
+use super::backups::{Reader, block, with_key_backups};
 use super::consortium::manifests;
 use super::scene::{CONVERGED, Scene};
 
@@ -20,20 +20,9 @@ pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case
     let host = cluster.network().gateway().to_string();
     let s3 = S3::start(&host)?;
     let reader = Reader::of(&case)?;
-    let credentials = json!({
-        "apiVersion": "v1", "kind": "Secret",
-        "metadata": {"name": "bucket", "labels": {"althing.dev/secret-of": "consortium.trade"}},
-        "stringData": {"access-key-id": S3::ACCESS_KEY, "secret-access-key": S3::SECRET_KEY},
-    });
-    case.apply(&credentials.to_string()).await?;
-    reader.types("age-keygen -o backup.key").await?;
-    let recipient = reader.types("age-keygen -y backup.key").await?;
     let endpoint = format!("http://{host}:{}", s3.port());
-    let backup = json!({
-        "target": {"s3": {"bucket": S3::BUCKET, "endpoint": endpoint}, "credentialsSecretName": "bucket"},
-        "recipients": [recipient.trim()],
-    });
-    let git = manifests(1).replacen("chainId:", &format!("backup: {backup}\n  chainId:"), 1);
+    let git = with_key_backups(&case, &reader, &manifests(1), &endpoint).await?;
+    reader.types("mv recipient.key backup.key").await?;
     let mut scene = Scene::from_text(&case, &git, 1, Options::default()).await?;
     let height = scene.ledger.advance(CONVERGED).await?;
     scene.ledger.advance(CONVERGED).await?;

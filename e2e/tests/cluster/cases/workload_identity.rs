@@ -7,7 +7,7 @@ use althing_servers::S3;
 use anyhow::ensure;
 use serde_json::json;
 
-use super::backups::NODE_0;
+use super::backups::{NODE_0, Reader, with_key_backups};
 use super::consortium::manifests;
 use super::kubectl::Plugin;
 use super::scene::{CONVERGED, Scene};
@@ -31,6 +31,7 @@ pub(crate) async fn node_backs_up_with_a_role_and_its_projected_token(case: Case
     let bucket = json!({"bucket": S3::BUCKET, "endpoint": endpoint, "roleArn": S3::ROLE, "stsEndpoint": endpoint});
     let backup = json!({"target": {"s3": bucket}, "encryptionKeySecretName": "ledger-backups"});
     let git = manifests(1).replace(NODE_0, &format!("{NODE_0}backup: {backup}, "));
+    let git = with_key_backups(&case, &Reader::of(&case)?, &git, &endpoint).await?;
     let _scene = Scene::from_text(&case, &git, 1, Options::default()).await?;
 
     let plugin = Plugin::new(&case)?;

@@ -14,9 +14,19 @@ fn with_template(template: Value) -> Fixture {
     fixture
 }
 
-fn backup_at(endpoint: &str) -> Value {
+/// Backs up the namespace's keys, and the ledgers of only node-0, to the S3 server at `endpoint`.
+fn back_up_node_0(fixture: &mut Fixture, endpoint: &str) {
     let target = json!({"s3": {"bucket": "ledgers", "endpoint": endpoint}, "credentialsSecretName": "s3"});
-    json!({"target": target, "encryptionKeySecretName": "key"})
+    let keys = json!({"target": {"s3": {"bucket": "keys"}, "credentialsSecretName": "keys"}, "recipients": ["age1a"]});
+    let manifests = &mut fixture.manifests;
+    manifests.consortiums.values_mut().next().unwrap().spec.backup = serde_json::from_value(keys).unwrap();
+    for (name, node) in &mut manifests.nodes {
+        let backup = match name.as_str() {
+            "node-0" => json!({"target": target, "encryptionKeySecretName": "key"}),
+            _ => json!({"disabled": true}),
+        };
+        node.spec.backup = serde_json::from_value(backup).unwrap();
+    }
 }
 
 fn pod(fixture: &Fixture, name: &str) -> Value {
@@ -79,8 +89,7 @@ fn sealers_are_required_to_stand_apart_only_on_demand() {
 #[test]
 fn narrowed_egress_lets_a_node_reach_its_backups() {
     let mut fixture = with_template(json!({"egress": {}}));
-    let backup = backup_at("https://s3:8333");
-    fixture.manifests.nodes.get_mut("node-0").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
+    back_up_node_0(&mut fixture, "https://s3:8333");
     fixture.converge();
     let ports = |name| fixture.child(ChildKind::NetworkPolicy, name).body["spec"]["egress"][3]["ports"].clone();
     assert_eq!(ports("node-0"), json!([{"port": 8333, "protocol": "TCP"}]));
@@ -143,8 +152,7 @@ fn narrowed_egress_reaches_the_pods_behind_the_service_of_its_backups() {
         ("http://192.0.2.7", vec![]),
         ("http://[2001:db8::7]:9000", vec![]),
     ] {
-        let backup = backup_at(endpoint);
-        fixture.manifests.nodes.get_mut("node-0").unwrap().spec.backup = serde_json::from_value(backup).unwrap();
+        back_up_node_0(&mut fixture, endpoint);
         let reached = reached_on_every_port(&fixture);
         let whole = reached.iter().filter(|peer| peer["podSelector"].is_null());
         let names = whole.map(|peer| {
