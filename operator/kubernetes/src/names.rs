@@ -88,7 +88,8 @@ pub mod annotation {
     pub const ENDED: &str = "althing.dev/ended";
     /// The annotation that is `true` on a genesis ConfigMap once a node has reported a block of that group.
     pub const STARTED: &str = "althing.dev/started";
-    /// The annotation that records an object's own UID. An object with another UID is a copy.
+    /// The annotation that records an object's own UID, or at first that of its manifest. An object that records any
+    /// other UID is a copy.
     pub const UID: &str = "althing.dev/uid";
     /// The annotation on the backup Secret that records the state of the key backups, as JSON.
     pub const KEY_BACKUP: &str = "althing.dev/key-backup";
@@ -355,6 +356,13 @@ pub fn owner_of(identity: &Identity) -> ObjectRef {
         Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) => ObjectRef::Node(name.clone()),
         Identity::Agent(name) => ObjectRef::Bridge(name.bridge().clone()),
     }
+}
+
+/// Returns whether the Secret with this identity's key gets [`annotation::UID`], by which the operator recognises a copied
+/// namespace. That applies to the irreplaceable keys of the Consortium and the Agencies.
+pub fn shows_copies(identity: &Identity) -> bool {
+    let is_authority = matches!(owner_of(identity), ObjectRef::Consortium(_) | ObjectRef::Agency(_));
+    is_authority && !identity.kind().is_replaceable()
 }
 
 /// Returns the labels that every object generated for the manifest `owner` carries.

@@ -3,6 +3,9 @@
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options};
 use anyhow::{Context, ensure};
+use futures::TryStreamExt;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::{ListParams, WatchEvent, WatchParams};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -285,6 +288,36 @@ pub(crate) async fn copy_from_before_the_first_block_starts_no_group(case: Case)
     ensure!(document.contains("ticket."), "node-0 does not abstain: {document}");
     let record = copy.get(RESTORE).await?.context(RESTORE)?;
     ensure!(record["data"]["complete"].is_null(), "{record}");
+    operator.stop().await
+}
+
+/// Copies each key as it was at the moment of its creation, which is the earliest that a backup tool can see it.
+pub(crate) async fn copy_of_keys_that_were_just_generated_starts_no_group(case: Case) -> anyhow::Result<()> {
+    let copy = case.within(&case.another_namespace("copy").await?);
+    let options = Options {
+        namespaces: vec![case.namespace().to_owned(), copy.namespace().to_owned()],
+        ..Options::default()
+    };
+    let operator = Operator::start_with(&case, options).await?;
+    let secrets = case.api::<Secret>();
+    let before = secrets.list(&ListParams::default()).await?.metadata.resource_version;
+    case.apply(&manifests(1)).await?;
+    whole(&case, CONVERGENCE).await?;
+
+    let mut missing = secrets.list(&ListParams::default()).await?.items.len();
+    let changes = secrets.watch(&WatchParams::default(), &before.unwrap_or_default());
+    let mut changes = std::pin::pin!(changes.await?);
+    while missing > 0 {
+        if let WatchEvent::Added(secret) = changes.try_next().await?.context("the watch has ended")? {
+            let mut secret = bare(json!(secret));
+            secret["metadata"]["namespace"] = json!(copy.namespace());
+            copy.apply(&secret.to_string()).await?;
+            missing -= 1;
+        }
+    }
+    copy.apply(&manifests(1)).await?;
+    has_checkpoint(&copy).await?;
+    ensure!(case.get(RESTORE).await?.is_none(), "the original counts as a copy");
     operator.stop().await
 }
 

@@ -169,6 +169,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(encryption::node_logs_in_to_vault_and_is_not_restarted_while_it_is_sealed),
         case!(companies::identities_return_when_a_backup_is_restored),
         case!(companies::copy_from_before_the_first_block_starts_no_group),
+        case!(companies::copy_of_keys_that_were_just_generated_starts_no_group),
         case!(issuer::renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself),
         case!(issuer::keys_under_a_passphrase_run_and_an_agency_gets_a_new_key),
         case!(placement::node_runs_with_the_ids_that_openshift_assigns),

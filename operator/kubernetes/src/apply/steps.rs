@@ -130,7 +130,12 @@ impl StepExecutor<'_> {
         } else {
             Retention::Protected
         };
-        let key = builder.child(ChildKind::Secret, name, retention, content);
+        // The Secret has no UID yet. Its manifest's UID identifies a copy that is taken before `history` records that.
+        let mut annotations = BTreeMap::new();
+        if names::shows_copies(&order.identity) {
+            annotations.insert(names::annotation::UID.to_owned(), builder.owner.uid.clone());
+        }
+        let key = builder.annotated(ChildKind::Secret, name, retention, &annotations, content);
         self.writer
             .create(self.namespace, &Target::of(Kind::Secret), &key.body)
             .await

@@ -1,8 +1,11 @@
 //! Keeps the annotations that stop a group from starting at block 0 again (ADR 0042).
 //!
 //! The keys of the Consortium and the Agencies, the genesis records and the record of a restore are annotated with their own
-//! UIDs. The API server gives a copy another UID, so the operator notices a restore by any tool. A genesis record is also
-//! annotated when its group has had a block.
+//! UIDs. The API server gives a copy another UID, so the operator notices a restore by any tool. No copy can be too early for
+//! that: a generated key starts with the UID of its manifest, and a key that a user has brought is annotated before the operator
+//! creates any other key or a genesis.
+//!
+//! A genesis record is also annotated when its group has had a block.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +25,8 @@ use crate::diff::LiveChild;
 use crate::metrics::Failure;
 use crate::names::{self, RESTORE_COMPLETE, RESTORE_ID, RESTORE_RECORD, annotation, label};
 
-/// Opens a restore if the namespace is a copy. Returns whether it did, in which case the snapshot's plan must not be used.
+/// Opens a restore if the namespace is a copy, or else makes sure that a copy of it would be recognised. Returns whether it
+/// has written anything, in which case the snapshot's plan must not be used.
 pub(super) async fn open_restore(
     context: &Context,
     namespace: &str,
@@ -38,8 +42,14 @@ pub(super) async fn open_restore(
     {
         return Err(unseen(ChildKind::Secret, key));
     }
-    let Some(id) = new_restore_id(record, &witnesses) else {
-        return Ok(false);
+    let manifests = &snapshot.cached.manifests;
+    let manifest_uid = |object: &LiveChild| manifests.metadata(&object.owner()?)?.uid.as_deref();
+    let Some(id) = new_restore_id(record, &witnesses, manifest_uid) else {
+        // The record of a restore reveals a copy by itself.
+        if record.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
+            return Ok(false);
+        }
+        return annotate_brought(context, namespace, &witnesses).await;
     };
     let target = Target::of(ChildKind::ConfigMap.into());
     if let Some(record) = record {
@@ -59,6 +69,23 @@ pub(super) async fn open_restore(
     Ok(true)
 }
 
+/// Records the UIDs of those `witnesses` that record none. Returns whether there were any.
+async fn annotate_brought(context: &Context, namespace: &str, witnesses: &[&LiveChild]) -> Result<bool, WriteError> {
+    let mut has_written = false;
+    for object in witnesses.iter().filter(|it| recorded_uid(it).is_none()) {
+        let target = Target::of(object.kind.into());
+        let patch = patch(object, &json!({annotation::UID: object.uid()}));
+        context.writer.merge(namespace, &target, &object.name, &patch).await?;
+        context.metrics.count_write();
+        has_written = true;
+    }
+    Ok(has_written)
+}
+
+const fn is_irreversible(step: &Step) -> bool {
+    matches!(step, Step::CreateKey(_) | Step::RecordGenesis(_))
+}
+
 /// Fails if the plan creates a key or a genesis without knowing that the namespace was restored. Keys are read by name, so
 /// a snapshot can have the restored keys before the watch has delivered the record of the restore.
 async fn check_restore_is_seen(
@@ -66,7 +93,6 @@ async fn check_restore_is_seen(
     namespace: &str,
     snapshot: &NamespaceSnapshot,
 ) -> Result<(), WriteError> {
-    let is_irreversible = |step: &Step| matches!(step, Step::CreateKey(_) | Step::RecordGenesis(_));
     if snapshot.state.observed.restore.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
         return Ok(());
     }
@@ -88,8 +114,16 @@ fn unseen(kind: ChildKind, name: &str) -> WriteError {
     }
 }
 
-/// Returns the id of the restore that must be opened, if any.
-fn new_restore_id(record: Option<&LiveChild>, witnesses: &[&LiveChild]) -> Option<String> {
+/// Returns the id of the restore that must be opened, if any. `manifest_uid` returns the UID of the manifest to which an
+/// object belongs.
+fn new_restore_id<'a>(
+    record: Option<&LiveChild>,
+    witnesses: &[&LiveChild],
+    manifest_uid: impl Fn(&LiveChild) -> Option<&'a str>,
+) -> Option<String> {
+    let is_copy = |object: &LiveChild| {
+        recorded_uid(object).is_some_and(|uid| uid != object.uid() && Some(uid) != manifest_uid(object))
+    };
     let copy = match record {
         Some(record) if is_copy(record) => record,
         // This restore has just been opened, and covers the copies.
@@ -153,11 +187,7 @@ fn keys(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = &str> {
     let contents = &snapshot.state.contents;
     snapshot.state.locations.iter().filter_map(move |(identity, location)| {
         let is_witness = contents.keys.get(identity)?.public().is_some()
-            && matches!(
-                names::owner_of(identity),
-                ObjectRef::Consortium(_) | ObjectRef::Agency(_)
-            )
-            && !identity.kind().is_replaceable()
+            && names::shows_copies(identity)
             && !contents.tls_pairs.contains(identity);
         is_witness.then_some(location.secret.as_str())
     })
@@ -179,10 +209,6 @@ fn is_original(object: &LiveChild) -> bool {
     recorded_uid(object) == Some(object.uid())
 }
 
-fn is_copy(object: &LiveChild) -> bool {
-    recorded_uid(object).is_some_and(|uid| uid != object.uid())
-}
-
 fn patch(object: &LiveChild, annotations: &Value) -> Value {
     json!({"metadata": {"uid": object.uid(), "resourceVersion": object.resource_version(), "annotations": annotations}})
 }
@@ -193,12 +219,15 @@ mod tests {
 
     #[test]
     fn restore_is_opened_only_for_copies_that_no_restore_covers() {
-        let [new, original, copy] = [None, Some("here"), Some("elsewhere")].map(|recorded| {
+        let recorded = [None, Some("manifest"), Some("here"), Some("elsewhere")];
+        let [new, generated, original, copy] = recorded.map(|recorded| {
             let metadata = json!({"uid": "here", "annotations": {annotation::UID: recorded}});
             LiveChild::new(ChildKind::ConfigMap, "a", json!({"metadata": metadata}))
         });
         for (what, record, witnesses, is_opened) in [
             ("a first start", None, [&new, &new], false),
+            ("keys that were just generated", None, [&generated, &new], false),
+            ("a copy beside a generated key", None, [&generated, &copy], true),
             ("a repaired Secret", None, [&copy, &original], false),
             ("a copied namespace", None, [&new, &copy], true),
             ("a restore that has just begun", Some(&new), [&copy, &copy], false),
@@ -206,7 +235,10 @@ mod tests {
             ("a loss after a restore", Some(&original), [&copy, &copy], true),
             ("a copied record", Some(&copy), [&original, &original], true),
         ] {
-            assert_eq!(new_restore_id(record, &witnesses).is_some(), is_opened, "{what}");
+            let id = new_restore_id(record, &witnesses, |_| Some("manifest"));
+            assert_eq!(id.is_some(), is_opened, "{what}");
         }
+        let early_copy = new_restore_id(None, &[&generated], |_| Some("the manifest's copy"));
+        assert!(early_copy.is_some());
     }
 }
