@@ -1,5 +1,8 @@
-//! Volumes: the default storage class, and the program that serves it from a folder of the cluster's state.
+//! Volumes: the storage classes, and the program that serves them from a folder of the cluster's state.
 
+use std::path::PathBuf;
+
+use super::Cluster;
 use super::layout::{ETC, Layout, VOLUMES};
 use super::program::Program;
 
@@ -20,7 +23,15 @@ pub(super) fn volumes(layout: &Layout) -> Program {
     )
 }
 
-/// The storage class, and what its provisioner may do.
+impl Cluster {
+    /// Returns the path by which this machine reaches the files of the PersistentVolume `name`.
+    pub fn volume(&self, name: &str) -> anyhow::Result<PathBuf> {
+        let provisioner = self.process("volumes")?.pid;
+        Ok(format!("/proc/{provisioner}/root{VOLUMES}/{name}").into())
+    }
+}
+
+/// The storage classes, and what their provisioner may do.
 pub(super) fn manifests() -> String {
     format!(
         r"apiVersion: storage.k8s.io/v1
@@ -29,6 +40,15 @@ metadata:
   name: standard
   annotations: {{storageclass.kubernetes.io/is-default-class: 'true'}}
 provisioner: {PROVISIONER}
+volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
+reclaimPolicy: Delete
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {{name: bounded}}
+provisioner: {PROVISIONER}
+parameters: {{bounded: 'true'}}
 volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: true
 reclaimPolicy: Delete

@@ -158,6 +158,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(turns::a_node_whose_claim_is_being_deleted_is_not_restarted),
         case!(neighbours::restart_goes_on_when_allow_eviction_is_forgotten),
         case!(volumes::volume_that_is_a_folder_is_reported_as_unable_to_grow),
+        case!(volumes::volume_that_is_short_of_space_grows_under_its_node),
         case!(neighbours::group_goes_on_when_an_allow_list_omits_a_sealer),
         case!(neighbours::node_is_repaired_when_a_new_group_names_a_missing_sealer),
         case!(neighbours::node_stays_ready_when_a_new_node_wants_its_service_s_name),

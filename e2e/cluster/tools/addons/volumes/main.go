@@ -3,7 +3,8 @@
 // The controller manager's own host-path provisioner makes folders that only root may enter and whose group nobody sets, it
 // knows no ReadWriteOncePod, and it cannot grow what it made. This one makes local volumes, as a cloud's driver would: root's,
 // given to the pod's fsGroup by the kubelet; grown by writing the new size down; removed when released. It is for tests:
-// nothing holds a pod to the size it asked for.
+// nothing holds a pod to the size it asked for, unless the class has the parameter "bounded". Each volume of such a class is a
+// file system in memory, which has the requested size and grows with its claim.
 package main
 
 import (
@@ -154,6 +155,18 @@ func (p *provisioner) folder(volume string) string {
 	return filepath.Join(p.root, volume)
 }
 
+// isBounded tells whether a volume's folder is a file system of its own.
+func (p *provisioner) isBounded(volume string) bool {
+	var root, folder syscall.Stat_t
+	return syscall.Stat(p.root, &root) == nil && syscall.Stat(p.folder(volume), &folder) == nil && root.Dev != folder.Dev
+}
+
+// mount gives a volume a file system of the size that its claim requests. With MS_REMOUNT it resizes that file system.
+func (p *provisioner) mount(volume string, claim *core.PersistentVolumeClaim, flags uintptr) error {
+	options := fmt.Sprintf("size=%d,mode=755", claim.Spec.Resources.Requests.Storage().Value())
+	return syscall.Mount("tmpfs", p.folder(volume), "tmpfs", flags, options)
+}
+
 // provide makes the folder first, so that a volume that exists is one that can be mounted.
 func (p *provisioner) provide(ctx context.Context, claim *core.PersistentVolumeClaim) error {
 	name := "pvc-" + string(claim.UID)
@@ -163,6 +176,11 @@ func (p *provisioner) provide(ctx context.Context, claim *core.PersistentVolumeC
 	class, err := p.client.StorageV1().StorageClasses().Get(ctx, *claim.Spec.StorageClassName, meta.GetOptions{})
 	if err != nil {
 		return err
+	}
+	if class.Parameters["bounded"] == "true" && !p.isBounded(name) {
+		if err := p.mount(name, claim, 0); err != nil {
+			return err
+		}
 	}
 	policy := core.PersistentVolumeReclaimDelete
 	if class.ReclaimPolicy != nil {
@@ -209,6 +227,11 @@ func (p *provisioner) grow(ctx context.Context, claim *core.PersistentVolumeClai
 	if !p.holds(volume) {
 		return nil
 	}
+	if p.isBounded(volume.Name) {
+		if err := p.mount(volume.Name, claim, syscall.MS_REMOUNT); err != nil {
+			return err
+		}
+	}
 	if size := volume.Spec.Capacity[core.ResourceStorage]; size.Cmp(wanted) < 0 {
 		volume.Spec.Capacity[core.ResourceStorage] = wanted
 		if _, err := p.client.CoreV1().PersistentVolumes().Update(ctx, volume, meta.UpdateOptions{}); err != nil {
@@ -226,6 +249,11 @@ func (p *provisioner) release(ctx context.Context, volume *core.PersistentVolume
 	deletes := volume.Spec.PersistentVolumeReclaimPolicy == core.PersistentVolumeReclaimDelete
 	if !p.holds(volume) || !deletes || volume.Status.Phase != core.VolumeReleased || volume.DeletionTimestamp != nil {
 		return nil
+	}
+	if p.isBounded(volume.Name) {
+		if err := syscall.Unmount(p.folder(volume.Name), syscall.MNT_DETACH); err != nil {
+			return err
+		}
 	}
 	if err := os.RemoveAll(p.folder(volume.Name)); err != nil {
 		return err
