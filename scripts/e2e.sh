@@ -141,7 +141,7 @@ for kind in "${kinds[@]}"; do
   fi
   case $kind in
     helm3) scripts/setup.sh helm3 ;;
-    flux) scripts/setup.sh gitops ;;
+    flux) scripts/setup.sh gitops seaweedfs ;;
   esac
   case $kind in
     # As many as e2e/tests/local/room.rs admits.

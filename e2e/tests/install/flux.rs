@@ -169,14 +169,20 @@ impl<'a> Flux<'a> {
         .await
     }
 
-    /// Asks for a reconciliation now, as `flux reconcile kustomization` does, and waits until it is done.
-    pub(crate) async fn reconcile(&self, name: &str) -> anyhow::Result<()> {
+    /// Asks for a reconciliation now, as `flux reconcile kustomization` does. Returns the token of that request.
+    pub(crate) async fn request(&self, name: &str) -> anyhow::Result<String> {
         let asked = time::OffsetDateTime::now_utc().unix_timestamp_nanos().to_string();
         let ask = json!({"metadata": {"annotations": {"reconcile.fluxcd.io/requestedAt": asked}}});
         let kustomizations = self.api("kustomize.toolkit.fluxcd.io", "Kustomization").await?;
         kustomizations
             .patch(name, &PatchParams::default(), &Patch::Merge(ask))
             .await?;
+        Ok(asked)
+    }
+
+    /// Asks for a reconciliation, and waits until it has succeeded.
+    pub(crate) async fn reconcile(&self, name: &str) -> anyhow::Result<()> {
+        let asked = self.request(name).await?;
         let what = format!("Flux to have reconciled {name}");
         let case = self.site.case();
         case.eventually(&what, CONVERGENCE, || async {

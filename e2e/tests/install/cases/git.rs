@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use althing_e2e::operator::Watchdog;
+use althing_servers::S3;
 use anyhow::{bail, ensure};
+use serde_json::json;
 
 use crate::flux::Flux;
 use crate::repository::Repository;
@@ -15,6 +17,8 @@ const PAUSE: Duration = Duration::from_secs(20);
 /// The Kustomization of the sample, and the file in which its nodes are.
 const CONSORTIUM: &str = "four-agencies";
 const NODES: &str = "deploy/samples/four-agencies/nodes.yaml";
+/// The file with the sample's Consortium.
+const DECLARATION: &str = "deploy/samples/four-agencies/consortium.yaml";
 /// The overlay that is copied for an agency.
 const PER_AGENCY: &str = "deploy/kustomize/overlays/per-agency";
 /// A node that takes part in group 2, and one that is in no group.
@@ -58,7 +62,77 @@ pub(crate) async fn flux_syncs_and_repairs_with_an_operator_of_one_namespace(sit
     snapshot::of(site).await?.agrees_with_kubectl()?;
     let traces = site.traces().await?;
     drift(site, &flux).await?;
-    site.is_untouched(&traces, "the drift").await
+    site.is_untouched(&traces, "the drift").await?;
+    failing_backups(site, &flux, &repository).await
+}
+
+/// The health checks of the example fail for a Node whose ledgers are not backed up, and for a Consortium whose keys are not.
+async fn failing_backups(site: &Site, flux: &Flux<'_>, repository: &Repository) -> anyhow::Result<()> {
+    let Some(cluster) = site.case().target().cluster() else {
+        return Ok(());
+    };
+    let host = cluster.network().gateway().to_string();
+    let s3 = S3::start(&host)?;
+    let endpoint = format!("http://{host}:{}", s3.port());
+    let sample = site.case().within(SAMPLE);
+    for (name, user) in [("keys", "consortium.trade"), ("ledgers", "node.node-0")] {
+        let entries = json!({
+            "access-key-id": S3::ACCESS_KEY, "secret-access-key": S3::SECRET_KEY, "encryption-key": "k".repeat(32),
+        });
+        let metadata = json!({"name": name, "labels": {"althing.dev/secret-of": user}});
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": entries});
+        sample.apply(&secret.to_string()).await?;
+    }
+    let target =
+        |bucket, secret| json!({"s3": {"bucket": bucket, "endpoint": endpoint}, "credentialsSecretName": secret});
+    let recipient = "age1p25fsc8p7kwt6dqe88cwvv2lp5lkv9x45kzw2kz85zkr7tj6eddsjrhzgx";
+    let keys = json!({"target": target(S3::BUCKET, "keys"), "recipients": [recipient]});
+    let disabled = r#"{"disabled":true}"#;
+    let with_backup = |text: String, backup: &str| text.replace("\nspec:\n", &format!("\nspec:\n  backup: {backup}\n"));
+    repository.edit(DECLARATION, |text| with_backup(text, &keys.to_string()))?;
+    repository.edit(NODES, |text| with_backup(text, disabled))?;
+    repository.commit("Back up the keys").await?;
+    sync(flux, repository).await?;
+
+    let ledgers = json!({"target": target("no-such-bucket", "ledgers"), "encryptionKeySecretName": "ledgers"});
+    repository.edit(NODES, |text| text.replacen(disabled, &ledgers.to_string(), 1))?;
+    repository.commit("Back up a ledger to a wrong bucket").await?;
+    fails_for(site, flux, repository, "Node/trade/node-0", "LedgersBackedUp").await?;
+    repository.revert(1).await?;
+    sync(flux, repository).await?;
+
+    let bucket = format!(r#""bucket":"{}""#, S3::BUCKET);
+    repository.edit(DECLARATION, |text| {
+        text.replace(&bucket, r#""bucket":"no-such-bucket""#)
+    })?;
+    repository.commit("Back up the keys to a wrong bucket").await?;
+    fails_for(site, flux, repository, "Consortium/trade/trade", "KeysBackedUp").await?;
+    repository.revert(1).await?;
+    sync(flux, repository).await
+}
+
+/// Publishes the last commit, and waits until `condition` of `object` (`Kind/namespace/name`) is false and Flux reports that
+/// object as failed.
+async fn fails_for(
+    site: &Site,
+    flux: &Flux<'_>,
+    repository: &Repository,
+    object: &str,
+    condition: &str,
+) -> anyhow::Result<()> {
+    let artifact = repository.publish().await?;
+    flux.publish(&artifact).await?;
+    let resource = object.replace("Node/", "ledgernode/").replacen("/trade/", "/", 1);
+    let is_false = format!("--for=condition={condition}=False");
+    site.kubectl(&["wait", &resource, &is_false, "--timeout=180s"]).await?;
+    // The object was healthy when Flux applied it.
+    flux.request(CONSORTIUM).await?;
+    let said = flux.refuses(CONSORTIUM, &artifact, "HealthCheckFailed").await?;
+    ensure!(
+        said.contains(&format!("{object} status: 'Failed'")),
+        "Flux says: {said}"
+    );
+    Ok(())
 }
 
 /// Publishes the last commit and waits until the consortium is as it says.
