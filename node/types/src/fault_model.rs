@@ -30,6 +30,15 @@ impl FaultModel {
         }
     }
 
+    /// Returns whether `party` alone can fork a group whose sealers have these `owners`. `None` stands for an unknown
+    /// owner, whose sealers count for every party.
+    pub fn can_fork<O: PartialEq>(self, party: &Option<O>, owners: &[Option<O>]) -> bool {
+        let own = owners.iter().filter(|owner| owner.is_none() || *owner == party);
+        // Two quorums may overlap in more than f + 1 sealers. Nodes believe what f + 1 sealers say about heights and
+        // rounds, though, so no guarantee holds beyond f.
+        own.count() > self.liars_tolerated(owners.len())
+    }
+
     /// Returns how many of the `sealers` must agree on a block. The result is 1 for an empty set, which can therefore
     /// never decide.
     pub const fn quorum(self, sealers: usize) -> usize {

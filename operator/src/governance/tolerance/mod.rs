@@ -115,7 +115,7 @@ impl Shares {
             .into_iter()
             .chain([(None, Share::default())])
             .map(|(agency, own)| {
-                let mut powers = sealer_powers(self.fault_model, own.sealers + unknown.sealers, self.sealers.len());
+                let mut powers = sealer_powers(self.fault_model, &agency, &self.sealers);
                 if has_committee {
                     powers.extend(seat_powers(own.weight + unknown.weight, majority));
                 } else if agency.is_none() {
@@ -137,7 +137,8 @@ impl Shares {
     /// Returns the powers that remain if each of the `agencies` has one sealer and one vote, and a simple majority
     /// decides. No other distribution avoids them.
     fn unavoidable(&self, agencies: usize) -> Vec<Power> {
-        let mut powers = sealer_powers(self.fault_model, 1, agencies);
+        let owners: Vec<_> = (0..agencies).map(Some).collect();
+        let mut powers = sealer_powers(self.fault_model, &Some(0), &owners);
         // Every sealer can fork a Raft group, but enough agencies could have chosen another protocol.
         powers.retain(|it| *it != Power::Fork || FaultModel::Byzantine.liars_tolerated(agencies) == 0);
         if !self.seats.is_empty() {
@@ -147,13 +148,13 @@ impl Shares {
     }
 }
 
-/// Returns the powers of an agency that runs `own` of a group's `all` sealers.
-fn sealer_powers(fault_model: FaultModel, own: usize, all: usize) -> Vec<Power> {
+/// Returns the powers of `agency` in a group whose sealers have these `owners`. Sealers without a known owner count as its own.
+fn sealer_powers<O: PartialEq>(fault_model: FaultModel, agency: &Option<O>, owners: &[Option<O>]) -> Vec<Power> {
+    let all = owners.len();
+    let own = owners.iter().filter(|it| it.is_none() || *it == agency).count();
     let rules = [
         (Power::Stop, own > fault_model.faults_tolerated(all)),
-        // Two quorums may overlap in more than f + 1 sealers. Nodes believe what f + 1 sealers say about heights and
-        // rounds, though, so no guarantee holds beyond f.
-        (Power::Fork, own > fault_model.liars_tolerated(all)),
+        (Power::Fork, fault_model.can_fork(agency, owners)),
         (Power::MakeBlocks, own >= fault_model.quorum(all)),
     ];
     rules
