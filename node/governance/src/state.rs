@@ -188,6 +188,11 @@ impl Governance {
         &self.frozen
     }
 
+    /// Returns the height of the last block that changed the sealers. The former sealers have certified that block.
+    pub const fn sealers_changed_at(&self) -> Option<u64> {
+        self.sealers_changed_at
+    }
+
     /// Returns the percentage of the committee's weight that a change must exceed to pass.
     pub const fn threshold(&self) -> u32 {
         self.threshold
