@@ -10,7 +10,7 @@ use kube::{Api, Client};
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 
-use super::layout::{AUDIT_LOG, Layout};
+use super::layout::{AUDIT_LOG, Layout, VOLUMES};
 use super::machine::Machine;
 use super::namespaces::{self, HOLDER};
 use super::network::Network;
@@ -136,6 +136,12 @@ impl Cluster {
         let found = known.iter().find(|known| known.name == program);
         let found = found.with_context(|| format!("program {program:?}: the cluster's are {}", names.join(", ")))?;
         self.run(found).await
+    }
+
+    /// Returns the path by which this machine reaches the files of the PersistentVolume `name`.
+    pub fn volume(&self, name: &str) -> anyhow::Result<PathBuf> {
+        let provisioner = self.process("volumes")?.pid;
+        Ok(format!("/proc/{provisioner}/root{VOLUMES}/{name}").into())
     }
 
     /// Sends a program a signal: `STOP` makes it hang until `CONT`.

@@ -1,8 +1,5 @@
 //! Volumes: the storage classes, and the program that serves them from a folder of the cluster's state.
 
-use std::path::PathBuf;
-
-use super::Cluster;
 use super::layout::{ETC, Layout, VOLUMES};
 use super::program::Program;
 
@@ -21,14 +18,6 @@ pub(super) fn volumes(layout: &Layout) -> Program {
              --name={PROVISIONER}"
         ),
     )
-}
-
-impl Cluster {
-    /// Returns the path by which this machine reaches the files of the PersistentVolume `name`.
-    pub fn volume(&self, name: &str) -> anyhow::Result<PathBuf> {
-        let provisioner = self.process("volumes")?.pid;
-        Ok(format!("/proc/{provisioner}/root{VOLUMES}/{name}").into())
-    }
 }
 
 /// The storage classes, and what their provisioner may do.

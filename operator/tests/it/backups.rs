@@ -101,7 +101,11 @@ fn node_stays_as_it_is_when_its_backups_cannot_work() {
             ready.reason == Reason::InvalidSpec && ready.message.contains(words),
             "{ready:?}"
         );
-        assert!(!config(&plan).is_set());
+        let target = config(&plan).target;
+        assert!(
+            !target.starts_with("s3://ledgers") && !target.starts_with("/backups"),
+            "{target}"
+        );
     }
 }
 

@@ -305,8 +305,10 @@ pub(crate) async fn copy_of_keys_that_were_just_generated_starts_no_group(case: 
     whole(&case, CONVERGENCE).await?;
 
     let mut missing = secrets.list(&ListParams::default()).await?.items.len();
-    let changes = secrets.watch(&WatchParams::default(), &before.unwrap_or_default());
-    let mut changes = std::pin::pin!(changes.await?);
+    let changes = secrets
+        .watch(&WatchParams::default(), &before.unwrap_or_default())
+        .await?;
+    let mut changes = std::pin::pin!(changes);
     while missing > 0 {
         if let WatchEvent::Added(secret) = changes.try_next().await?.context("the watch has ended")? {
             let mut secret = bare(json!(secret));
