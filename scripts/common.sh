@@ -11,7 +11,7 @@ programs=${CARGO_TARGET_DIR:-$root/target}/debug
 venv=$cache/venv
 tools=$cache/tools
 go_clients=$cache/bin/ethclient
-bridge_contracts=$cache/bridge-contracts/hyperlane-12.1.0-safe-1.4.1
+bridge_contracts=$cache/bridge-contracts/hyperlane-12.1.0-lock-7.1.2-safe-1.4.1
 advisories=${ALTHING_ADVISORY_DB:-$root/../shared/advisory-db}
 
 # Go compiles a package again for each set of options, its standard library too, so all programs here get the same. Nobody debugs

@@ -34,6 +34,7 @@
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh poco      iExec's contracts, for the home chain
 #   scripts/setup.sh hyperlane Hyperlane's command line, which reads a bridge
+#   scripts/setup.sh slither   Slither, which analyses the bridge's contracts
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
@@ -161,7 +162,7 @@ unpacked() {
 }
 
 bridge_contracts() {
-  local folder hyperlane safe
+  local folder hyperlane lock safe
   if [ -d "$bridge_contracts" ]; then
     say 'already there'
     return
@@ -171,20 +172,23 @@ bridge_contracts() {
   folder=$(mktemp -d -p "$cache")
   say 'fetching 110 MB, of which 400 kB are kept'
   hyperlane=$(npm_archive @hyperlane-xyz/core@12.1.0 db6e7cbb2b9ff1affbabbfae2b2185e887d0a56e8607f393687c8e9e21f00051 "$folder")
+  lock=$(npm_archive @hyperlane-xyz/core@7.1.2 245d231fedd3f6557c7ec750496b4f8287571c9231b70f0633f093622fbcbc67 "$folder")
   safe=$(npm_archive @safe-global/safe-contracts@1.4.1 8803f7cf26e2c58300b8136342faa7b8bce59436e300f52115fa25b095e0bf79 "$folder")
-  "$root/scripts/setup/bridge_contracts.py" "$hyperlane" "$safe" "$folder/kept"
+  "$root/scripts/setup/bridge_contracts.py" "$hyperlane" "$lock" "$safe" "$folder/kept"
   mv --no-target-directory "$folder/kept" "$bridge_contracts"
   rm -r "$folder"
 }
 
+# python_packages [REQUIREMENTS FOLDER] installs them in a virtual environment; without arguments, those of the Python clients.
 python_packages() {
-  local wanted=$root/e2e/clients/python/requirements.txt stamp=$venv/.installed
+  local wanted=${1:-$root/e2e/clients/python/requirements.txt} folder=${2:-$venv}
+  local stamp=$folder/.installed
   if stamp_is_fresh "$stamp" "$wanted"; then
     say 'unchanged'
     return
   fi
-  python3 -m venv --clear "$venv"
-  "$venv/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$wanted"
+  python3 -m venv --clear "$folder"
+  "$folder/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$wanted"
   write_stamp "$stamp" "$wanted"
 }
 
@@ -366,6 +370,7 @@ for part in "$@"; do
     poco) step "iExec's PoCo" poco ;;
     bridge) step "Hyperlane's and Safe's contracts" bridge_contracts ;;
     hyperlane) step "npm packages (Hyperlane's command line)" npm_packages hyperlane ;;
+    slither) step 'Python packages (Slither)' python_packages "$root/scripts/setup/slither.txt" "$cache/slither" ;;
     checks) checks ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
@@ -381,7 +386,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, slither, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

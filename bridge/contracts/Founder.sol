@@ -19,15 +19,18 @@ contract Founder {
     bool public isSealed;
     mapping(address => bytes32) public codeHash;
 
+    // slither-disable-next-line missing-zero-check
     constructor(address deployer_, bytes memory charter_) {
-        (deployer, charter) = (deployer_, charter_);
+        deployer = deployer_;
+        charter = charter_;
     }
 
     /// Nobody can come between the steps of one call, such as a creation and its initializer.
+    // slither-disable-next-line reentrancy-no-eth,reentrancy-benign,calls-loop,costly-loop,assembly,low-level-calls
     function run(bytes32 previous, Step[] calldata steps, bool seal) external {
         require(msg.sender == deployer && !isSealed && transcript == previous, "not this founder's next steps");
         isSealed = seal;
-        for (uint256 i; i < steps.length; i++) {
+        for (uint256 i = 0; i < steps.length; i++) {
             Step calldata step = steps[i];
             transcript = keccak256(abi.encodePacked(transcript, step.to, keccak256(step.code), step.data));
             if (step.to == address(0)) {
@@ -43,11 +46,14 @@ contract Founder {
                 require(done, "a contract could not be set up");
             }
         }
+        // The end of a call is part of the transcript. Otherwise a deployer could stop after a creation, and initialize it itself.
+        transcript = keccak256(abi.encodePacked(transcript));
     }
 }
 
 /// Creates a Founder with CREATE2, so that the Founder's address proves its constructor and arguments.
 contract Spawner {
+    // slither-disable-next-line assembly
     constructor(bytes memory founder) {
         address made;
         assembly {
@@ -59,13 +65,17 @@ contract Spawner {
 
 /// Never deployed: a simulated call puts this code at the address of a token's holder.
 contract Trial {
-    function move(address token, address to, uint256 amount) external returns (uint256 sent, uint256 received) {
-        (sent, received) = (balance(token, address(this)), balance(token, to));
+    /// Transfers `amount` of the token, and returns how much has left and arrived, and the block number that contracts see.
+    // slither-disable-next-line missing-zero-check,low-level-calls
+    function move(address token, address to, uint256 amount) external returns (uint256 sent, uint256 received, uint256 blockNumber) {
+        uint256 ownBefore = balance(token, address(this));
+        uint256 otherBefore = balance(token, to);
         (bool done, ) = token.call(abi.encodeWithSignature("transfer(address,uint256)", to, amount));
         require(done, "the token refuses a transfer");
-        return (sent - balance(token, address(this)), balance(token, to) - received);
+        return (ownBefore - balance(token, address(this)), balance(token, to) - otherBefore, block.number);
     }
 
+    // slither-disable-next-line low-level-calls
     function balance(address token, address account) private view returns (uint256) {
         (, bytes memory answer) = token.staticcall(abi.encodeWithSignature("balanceOf(address)", account));
         return abi.decode(answer, (uint256));

@@ -1,71 +1,145 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity 0.8.27;
 
-interface Others {
-    function verify(bytes calldata metadata, bytes calldata message) external view returns (bool);
-    function validatorsAndThreshold(bytes calldata message) external view returns (address[] memory, uint8);
-    function balanceOf(address account) external view returns (uint256);
-    function totalAssets() external view returns (uint256);
+interface IMailbox {
+    function localDomain() external view returns (uint32);
+    function delivered(bytes32 id) external view returns (bool);
+    function process(bytes calldata metadata, bytes calldata message) external;
 }
 
-/// Refuses transfers of one side of a bridge: as the mailbox's hook those that leave, and as the security module those that arrive.
-/// It holds no tokens, and leaves the signatures to Hyperlane's module.
+interface IRouter {
+    function domains() external view returns (uint32[] memory);
+    function routers(uint32 domain) external view returns (bytes32);
+}
+
+interface IMultisig {
+    function verify(bytes calldata metadata, bytes calldata message) external view returns (bool);
+    function validatorsAndThreshold(bytes calldata message) external view returns (address[] memory, uint8);
+}
+
+interface IToken {
+    function balanceOf(address account) external view returns (uint256);
+    function transfer(address to, uint256 amount) external returns (bool);
+}
+
+/// Enforces the rules of one side of a bridge, and records its transfers (docs/spec/bridge.md).
+///
+/// The mailbox calls it as a hook for each transfer that leaves, and as the security module for each that arrives. Hyperlane's
+/// module checks the signatures, and Hyperlane's router holds or mints the tokens. This contract holds only the withdrawal fees.
+// slither-disable-next-line missing-inheritance
 contract Hook {
+    /// Amounts in the token's smallest unit, with 0 < minimum <= maximum <= daily < 2^128.
     struct Limits {
         uint256 minimum;
         uint256 maximum;
         uint256 daily;
     }
 
-    /// The part of `daily` that was in use at a time. It drains evenly, all of `daily` in a day.
-    struct Flow {
-        uint256 used;
-        uint256 time;
+    /// The price of a withdrawal, which its sender pays on top of the amount.
+    struct Fee {
+        uint256 flat;
+        uint256 basisPoints;
     }
 
+    /// The part of the daily limit that was in use at `time`. It drains evenly, by the whole limit in a day. `used` is the
+    /// amount multiplied by the seconds of a day, so that frequent updates lose nothing to rounding.
+    struct Flow {
+        uint192 used;
+        uint64 time;
+    }
+
+    /// A transfer that has left. Its nonce is its index in `departures`.
+    struct Departure {
+        address recipient;
+        uint64 blockNumber;
+        uint128 amount;
+    }
+
+    /// A transfer that was delivered here, or that the Safe has cancelled or refunded here.
+    struct Arrival {
+        bytes32 id;
+        uint64 blockNumber;
+        bool isCancelled;
+    }
+
+    /// A signature that an agent publishes for the other agents.
     struct Entry {
         bytes32 subject;
         uint8 kind;
         uint32 nonce;
-        uint64 era;
+        uint64 epoch;
         bytes32 r;
         bytes32 s;
         uint8 v;
+    }
+
+    /// Hyperlane's description of a fee.
+    struct Quote {
+        address token;
+        uint256 amount;
     }
 
     /// Hyperlane's tools ask a contract for its kind. These are their pausable hook, and their module with signatures of a message's id.
     uint8 public constant hookType = 7;
     uint8 public constant moduleType = 5;
 
+    /// A transfer's message has the nonce at byte 1, the sending router at 9, the receiving router at 45, the recipient at 77
+    /// and the amount at 109.
+    uint256 private constant MESSAGE_BYTES = 141;
+    uint8 private constant MESSAGE_VERSION = 3;
+    uint256 private constant BASIS_POINTS_MAX = 1000;
+
+    /// The agencies' Safe.
     address public immutable owner;
     address private immutable mailbox;
     address private immutable multisig;
     address private immutable router;
-    /// The locked token, or 0 on the side of the twin.
+    /// The locked token, or 0 on the side of the wrapped token.
     address private immutable token;
     uint256 private immutable chainId = block.chainid;
 
     Limits public limits;
-    /// Signatures count only in their era. The agencies begin a new one after the group has lost blocks.
-    uint64 public era;
+    Fee public fee;
+    /// Signatures count only in their epoch. The agencies begin a new one after a chain has lost blocks.
+    uint64 public epoch;
+    /// The number of the block in which the present epoch began.
+    uint64 public epochBegan = uint64(block.number);
     bool public paused;
     bool private restricted;
     address[] private allowed;
-    /// The index in `allowed`, plus 1.
-    mapping(address => uint256) private place;
+    /// The index of an account in `allowed`, plus 1.
+    mapping(address => uint256) private position;
+    /// The addresses that cannot receive a transfer.
     mapping(address => bool) private closed;
 
     Flow private leaving;
     Flow private arriving;
-    /// The highest `maximum` so far.
-    uint256 private largest;
+    /// The amount that the lock must hold for the deposits so far.
     uint256 private locked;
-    bytes32 private lastLeft;
 
-    event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 era, bytes32 r, bytes32 s, uint8 v);
-    event EraBegan(uint64 era);
-    event Configured(Limits limits, bool paused, bool restricted, address[] added, address[] removed);
+    Departure[] private departures;
+    Arrival[] private arrivals;
+    /// One bit for each nonce that has arrived, by epoch and then by the nonce divided by 256.
+    mapping(uint64 => mapping(uint256 => uint256)) private usedNonces;
+    /// The ids of the transfers that must never be delivered.
+    mapping(bytes32 => bool) public cancelled;
+    /// The id of the message with which `release` is paying, during that call.
+    bytes32 private releasing;
+    uint256 private releases;
 
+    event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 epoch, bytes32 r, bytes32 s, uint8 v);
+    event EpochBegan(uint64 epoch);
+    event Configured(Limits limits, Fee fee, bool restricted, address[] added, address[] removed);
+    event PauseSet(bool paused);
+    event Cancelled(bytes32 indexed id);
+    event Released(address indexed recipient, uint256 amount);
+
+    modifier onlySafe() {
+        require(msg.sender == owner, "only the agencies' Safe may do this");
+        _;
+    }
+
+    // slither-disable-start missing-zero-check
     constructor(
         address owner_,
         address mailbox_,
@@ -74,87 +148,131 @@ contract Hook {
         address token_,
         address[] memory closed_,
         Limits memory limits_,
+        Fee memory fee_,
         bool restricted_,
         address[] memory allowed_
     ) {
-        (owner, mailbox, multisig, router, token) = (owner_, mailbox_, multisig_, router_, token_);
-        for (uint256 i; i < closed_.length; i++) closed[closed_[i]] = true;
-        set(limits_, false, restricted_, allowed_, new address[](0));
+        owner = owner_;
+        mailbox = mailbox_;
+        multisig = multisig_;
+        router = router_;
+        token = token_;
+        for (uint256 i = 0; i < closed_.length; i++) closed[closed_[i]] = true;
+        set(limits_, fee_, restricted_, allowed_, new address[](0));
+    }
+    // slither-disable-end missing-zero-check
+
+    // What the Safe decides
+
+    function configure(Limits calldata limits_, Fee calldata fee_, bool restricted_, address[] calldata add, address[] calldata remove)
+        external
+        onlySafe
+    {
+        set(limits_, fee_, restricted_, add, remove);
     }
 
-    function configure(Limits calldata limits_, bool paused_, bool restricted_, address[] calldata add, address[] calldata remove) external {
-        require(msg.sender == owner, "only the agencies' Safe configures the bridge");
-        set(limits_, paused_, restricted_, add, remove);
+    function setPaused(bool paused_) external onlySafe {
+        paused = paused_;
+        emit PauseSet(paused_);
     }
 
-    function setEra(uint64 era_) external {
-        require(msg.sender == owner && era_ > era, "only the agencies' Safe begins a later era");
-        era = era_;
-        emit EraBegan(era_);
+    function beginEpoch(uint64 epoch_) external onlySafe {
+        require(epoch_ > epoch, "a new epoch must have a higher number");
+        epoch = epoch_;
+        epochBegan = uint64(block.number);
+        emit EpochBegan(epoch_);
     }
 
-    /// Anybody may publish. Readers select by `signer`, and check each signature.
-    function publish(Entry[] calldata entries) external {
-        for (uint256 i; i < entries.length; i++) {
-            Entry memory it = entries[i];
-            emit Signed(msg.sender, it.subject, it.kind, it.nonce, it.era, it.r, it.s, it.v);
-        }
+    /// Makes sure that the transfer `id` is never delivered here, so that its origin can refund it.
+    function cancel(bytes32 id) external onlySafe {
+        require(!IMailbox(mailbox).delivered(id) && !cancelled[id], "the transfer is already delivered or cancelled");
+        recordCancellation(id);
     }
 
-    /// Reverts with the reason for which this transfer would be refused now.
-    function check(bytes32 recipient, uint256 amount) public view {
-        address to = address(uint160(uint256(recipient)));
-        requireOpen();
-        require(to != address(0) && uint256(recipient) >> 160 == 0, "the recipient is address 0, or no address");
-        require(!closed[to], "the recipient is the token or a contract of the bridge");
-        require(!restricted || place[to] != 0, "the recipient is not on the allow-list");
-        require(amount >= limits.minimum, "the amount is below the minimum");
-        require(amount <= limits.maximum, "the amount is above the limit for a transfer");
-        require(amount <= room(leaving), "the amount is above what is left of the daily limit");
+    /// Pays back the transfer that left here with `nonce`, once. The record keeps agents from signing it again if its destination
+    /// loses the cancellation.
+    function refund(uint32 nonce, address recipient) external onlySafe {
+        require(nonce < departures.length, "no transfer has this nonce");
+        Departure memory it = departures[nonce];
+        (uint32 domain, bytes32 peer) = otherSide();
+        bytes memory header = abi.encodePacked(MESSAGE_VERSION, nonce, IMailbox(mailbox).localDomain(), word(router), domain, peer);
+        bytes32 id = keccak256(abi.encodePacked(header, word(it.recipient), uint256(it.amount)));
+        require(!cancelled[id], "the transfer is already refunded");
+        recordCancellation(id);
+        release(recipient, it.amount);
     }
 
-    /// A message has its sender at byte 9, its recipient at 45, and at 77 its body: an account and an amount.
+    /// Pays locked tokens, or mints wrapped ones, without a transfer. Neither a pause nor a limit applies.
+    function release(address recipient, uint256 amount) public onlySafe {
+        requireRecipient(word(recipient));
+        (uint32 domain, bytes32 peer) = otherSide();
+        bytes memory header = abi.encodePacked(MESSAGE_VERSION, uint32(0), domain, peer, IMailbox(mailbox).localDomain(), word(router));
+        // The router ignores the counter. It makes the message unique, and longer than that of any transfer.
+        bytes memory message = abi.encodePacked(header, word(recipient), amount, releases++);
+        // The mailbox delivers an id only once, so this value needs no reset.
+        releasing = keccak256(message);
+        unlock(amount);
+        emit Released(recipient, amount);
+        IMailbox(mailbox).process("", message);
+    }
+
+    /// Pays the withdrawal fees, which are wrapped tokens, to `recipient`.
+    function collectFees(address recipient) external onlySafe {
+        require(token == address(0), "the fees are on the side of the wrapped token");
+        requireRecipient(word(recipient));
+        require(IToken(router).transfer(recipient, IToken(router).balanceOf(address(this))), "the fees could not be paid");
+    }
+
+    // What the mailbox and the router call
+
+    /// Checks and records a transfer that leaves.
     function postDispatch(bytes calldata, bytes calldata message) external {
-        require(msg.sender == mailbox && bytes32(message[9:41]) == word(router), "this mailbox carries only the bridge's transfers");
-        // A mailbox calls two hooks, and this is both.
-        bytes32 id = keccak256(message);
-        if (id == lastLeft) return;
-        lastLeft = id;
+        requireTransfer(message, 9);
+        uint256 nonce = uint32(bytes4(message[1:5]));
+        // A mailbox calls two hooks, and this contract is both.
+        if (nonce < departures.length) return;
+        require(nonce == departures.length, "the hook has missed a transfer");
+        bytes32 recipient = bytes32(message[77:109]);
         uint256 amount = uint256(bytes32(message[109:141]));
-        check(bytes32(message[77:109]), amount);
+        check(recipient, amount);
         use(leaving, amount);
+        departures.push(Departure(address(uint160(uint256(recipient))), uint64(block.number), uint128(amount)));
         if (token == address(0)) return;
-        // A token can begin to take a fee at any time. The lock is also a vault, whose assets back nothing.
+        // A token can begin to take a fee at any time.
+        // slither-disable-next-line events-maths
         locked += amount;
-        require(Others(token).balanceOf(router) >= locked + Others(router).totalAssets(), "the lock has received less than the amount");
+        require(IToken(token).balanceOf(router) >= locked, "the lock would not cover its deposits");
     }
 
-    /// Bytes 32 to 64 of the metadata are signed. Hyperlane has a Merkle root there, which its module does not examine.
+    /// Checks and records a transfer that arrives. Bytes 32 to 64 of the metadata are the signed epoch. Hyperlane has a Merkle
+    /// root there, which its module does not examine.
+    // slither-disable-next-line timestamp
     function verify(bytes calldata metadata, bytes calldata message) external returns (bool) {
-        require(msg.sender == mailbox && bytes32(message[45:77]) == word(router), "this mailbox carries only the bridge's transfers");
-        require(uint256(bytes32(metadata[32:64])) == era, "the signatures are of another era");
-        require(Others(multisig).verify(metadata, message), "the signatures do not suffice");
+        bytes32 id = keccak256(message);
+        if (msg.sender == mailbox && message.length > MESSAGE_BYTES && id == releasing) return true;
+        requireTransfer(message, 45);
+        require(uint256(bytes32(metadata[32:64])) == epoch, "the signatures are of another epoch");
+        require(IMultisig(multisig).verify(metadata, message), "the signatures do not suffice");
         requireOpen();
+        require(!cancelled[id], "the agencies have cancelled this transfer");
+        useNonce(uint32(bytes4(message[1:5])));
         uint256 amount = uint256(bytes32(message[109:141]));
-        // A transfer that left before the limits were lowered passes alone, or it would wait for ever.
-        bool alone = amount <= largest && inUse(arriving) == 0;
-        require(amount <= room(arriving) || alone, "the daily limit is used up; deliver this later");
+        require(amount <= limits.daily, "the amount is above the whole daily limit; the agencies must raise that");
+        require(amount <= room(arriving), "the daily limit is used up; deliver this later");
         use(arriving, amount);
-        if (token != address(0)) locked -= amount < locked ? amount : locked;
+        unlock(amount);
+        arrivals.push(Arrival(id, uint64(block.number), false));
         return true;
     }
 
-    /// The amounts that may leave and arrive now.
-    function left() external view returns (uint256 toLeave, uint256 toArrive) {
-        return (room(leaving), room(arriving));
-    }
-
-    function allowList() external view returns (bool isRestricted, address[] memory accounts) {
-        return (restricted, allowed);
+    /// Tells the wrapped token's router the fee for a withdrawal, which the router then mints to this contract.
+    function quoteTransferRemote(uint32, bytes32, uint256 amount) external view returns (Quote[] memory quotes) {
+        quotes = new Quote[](1);
+        quotes[0] = Quote(router, feeFor(amount));
     }
 
     function validatorsAndThreshold(bytes calldata message) external view returns (address[] memory, uint8) {
-        return Others(multisig).validatorsAndThreshold(message);
+        return IMultisig(multisig).validatorsAndThreshold(message);
     }
 
     function quoteDispatch(bytes calldata, bytes calldata) external pure returns (uint256) {
@@ -165,26 +283,110 @@ contract Hook {
         return true;
     }
 
-    function set(Limits memory limits_, bool paused_, bool restricted_, address[] memory add, address[] memory remove) private {
-        // The time so far drains at the old rate.
-        use(leaving, 0);
-        use(arriving, 0);
-        (limits, paused, restricted) = (limits_, paused_, restricted_);
-        if (limits_.maximum > largest) largest = limits_.maximum;
-        for (uint256 i; i < add.length; i++) {
-            if (place[add[i]] != 0) continue;
-            allowed.push(add[i]);
-            place[add[i]] = allowed.length;
+    // What agents and users call
+
+    /// Publishes signatures as events. Anybody may do so: readers select by `signer`, and check each signature.
+    function publish(Entry[] calldata entries) external {
+        for (uint256 i = 0; i < entries.length; i++) {
+            Entry memory it = entries[i];
+            emit Signed(msg.sender, it.subject, it.kind, it.nonce, it.epoch, it.r, it.s, it.v);
         }
-        for (uint256 i; i < remove.length; i++) {
-            uint256 at = place[remove[i]];
+    }
+
+    /// Reverts with the reason for which this transfer would be refused now.
+    // slither-disable-next-line timestamp
+    function check(bytes32 recipient, uint256 amount) public view {
+        requireOpen();
+        requireRecipient(recipient);
+        require(!restricted || position[address(uint160(uint256(recipient)))] != 0, "the recipient is not on the allow-list");
+        require(amount <= limits.maximum, "the amount is above the limit for a transfer");
+        // The fee counts towards the minimum, so that the smallest deposit can be withdrawn again.
+        require(amount > 0 && amount + feeFor(amount) >= limits.minimum, "the amount is below the minimum");
+        require(amount <= room(leaving), "the amount is above what is left of the daily limit");
+    }
+
+    /// Returns the amounts that may leave and arrive now.
+    function left() external view returns (uint256 toLeave, uint256 toArrive) {
+        return (room(leaving), room(arriving));
+    }
+
+    /// Returns the lengths of the two records, and the block number that the records would get now.
+    function counts() external view returns (uint32 departed, uint64 arrived, uint64 blockNumber) {
+        return (uint32(departures.length), uint64(arrivals.length), uint64(block.number));
+    }
+
+    /// Returns `count` departures, beginning with the nonce `first`. Reverts if there are fewer.
+    function readDepartures(uint256 first, uint256 count) external view returns (Departure[] memory page) {
+        page = new Departure[](count);
+        for (uint256 i = 0; i < count; i++) page[i] = departures[first + i];
+    }
+
+    /// Returns `count` arrivals, beginning with the index `first`. Reverts if there are fewer.
+    function readArrivals(uint256 first, uint256 count) external view returns (Arrival[] memory page) {
+        page = new Arrival[](count);
+        for (uint256 i = 0; i < count; i++) page[i] = arrivals[first + i];
+    }
+
+    function allowList() external view returns (bool isRestricted, address[] memory accounts) {
+        return (restricted, allowed);
+    }
+
+    function set(Limits memory limits_, Fee memory fee_, bool restricted_, address[] memory add, address[] memory remove) private {
+        require(
+            0 < limits_.minimum && limits_.minimum <= limits_.maximum && limits_.maximum <= limits_.daily
+                && limits_.daily <= type(uint128).max,
+            "the limits must be 0 < minimum <= maximum <= daily < 2^128"
+        );
+        require(fee_.flat <= type(uint128).max && fee_.basisPoints <= BASIS_POINTS_MAX, "the fee is too high");
+        changeRate(leaving, limits_.daily);
+        changeRate(arriving, limits_.daily);
+        limits = limits_;
+        fee = fee_;
+        restricted = restricted_;
+        for (uint256 i = 0; i < add.length; i++) {
+            if (position[add[i]] != 0) continue;
+            allowed.push(add[i]);
+            position[add[i]] = allowed.length;
+        }
+        for (uint256 i = 0; i < remove.length; i++) {
+            uint256 at = position[remove[i]];
             if (at == 0) continue;
             address last = allowed[allowed.length - 1];
-            (allowed[at - 1], place[last]) = (last, at);
+            allowed[at - 1] = last;
+            position[last] = at;
             allowed.pop();
-            delete place[remove[i]];
+            delete position[remove[i]];
         }
-        emit Configured(limits_, paused_, restricted_, add, remove);
+        emit Configured(limits_, fee_, restricted_, add, remove);
+    }
+
+    function recordCancellation(bytes32 id) private {
+        cancelled[id] = true;
+        arrivals.push(Arrival(id, uint64(block.number), true));
+        emit Cancelled(id);
+    }
+
+    /// Returns the domain and the router of the other side.
+    function otherSide() private view returns (uint32 domain, bytes32 peer) {
+        domain = IRouter(router).domains()[0];
+        peer = IRouter(router).routers(domain);
+    }
+
+    function feeFor(uint256 amount) private view returns (uint256) {
+        return fee.flat + (amount * fee.basisPoints + 9999) / 10_000;
+    }
+
+    /// Reverts unless the mailbox is passing on a transfer that has this side's router at the byte `offset`.
+    function requireTransfer(bytes calldata message, uint256 offset) private view {
+        require(
+            msg.sender == mailbox && message.length == MESSAGE_BYTES && bytes32(message[offset:offset + 32]) == word(router),
+            "this mailbox carries only the bridge's transfers"
+        );
+    }
+
+    function requireRecipient(bytes32 recipient) private view {
+        require(recipient != 0 && uint256(recipient) >> 160 == 0, "the recipient is address 0, or no address");
+        require(!closed[address(uint160(uint256(recipient)))], "the recipient is the token or a contract of the bridge");
     }
 
     function requireOpen() private view {
@@ -192,26 +394,46 @@ contract Hook {
         require(!paused, "the bridge is paused");
     }
 
+    /// Accepts each nonce once in an epoch. The mailbox refuses only the same message, so both branches of a forked origin could be paid.
+    function useNonce(uint32 nonce) private {
+        uint256 bit = 1 << (nonce % 256);
+        uint256 bits = usedNonces[epoch][nonce / 256];
+        require(bits & bit == 0, "another transfer with this nonce has arrived in this epoch");
+        usedNonces[epoch][nonce / 256] = bits | bit;
+    }
+
+    /// Notes that `amount` leaves the lock. After lost blocks, more can leave than this contract has seen enter.
+    function unlock(uint256 amount) private {
+        if (token != address(0)) locked -= amount < locked ? amount : locked;
+    }
+
     function use(Flow storage flow, uint256 amount) private {
-        (flow.used, flow.time) = (inUse(flow) + amount, clock());
+        flow.used = uint192(inUse(flow) + amount * 1 days);
+        flow.time = clock();
+    }
+
+    /// Drains the time so far at the old rate. A lower limit is then at most wholly in use, and so is free again after a day.
+    // slither-disable-next-line timestamp
+    function changeRate(Flow storage flow, uint256 daily) private {
+        uint256 used = inUse(flow);
+        flow.used = uint192(used < daily * 1 days ? used : daily * 1 days);
+        flow.time = clock();
     }
 
     function room(Flow storage flow) private view returns (uint256) {
-        uint256 used = inUse(flow);
-        return used < limits.daily ? limits.daily - used : 0;
+        return (limits.daily * 1 days - inUse(flow)) / 1 days;
     }
 
+    // slither-disable-next-line timestamp
     function inUse(Flow storage flow) private view returns (uint256) {
-        uint256 elapsed = clock() - flow.time;
-        if (elapsed >= 1 days) return 0;
-        // In two parts, because `daily` may fill 256 bits.
-        uint256 drained = (limits.daily / 1 days) * elapsed + ((limits.daily % 1 days) * elapsed) / 1 days;
+        uint256 drained = limits.daily * (clock() - flow.time);
         return drained < flow.used ? flow.used - drained : 0;
     }
 
-    /// Seconds. A group for FISCO's contracts counts milliseconds, and 10^11 seconds are in the year 5138.
-    function clock() private view returns (uint256) {
-        return block.timestamp < 1e11 ? block.timestamp : block.timestamp / 1000;
+    /// Returns the time in seconds. A group for FISCO's contracts counts milliseconds, and 10^11 seconds are in the year 5138.
+    // slither-disable-next-line timestamp
+    function clock() private view returns (uint64) {
+        return uint64(block.timestamp < 1e11 ? block.timestamp : block.timestamp / 1000);
     }
 
     function word(address account) private pure returns (bytes32) {

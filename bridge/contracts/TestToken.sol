@@ -30,10 +30,10 @@ contract TestToken {
         emit Transfer(address(0), to, amount);
     }
 
-    /// Makes a call twice in one transaction, from this contract's own funds.
-    function twice(address to, bytes calldata data) external {
+    /// Makes a call `times` times in one transaction, from this contract's own funds.
+    function repeat(address to, bytes calldata data, uint256 times) external {
         allowance[address(this)][to] = type(uint256).max;
-        for (uint256 i; i < 2; i++) {
+        for (uint256 i = 0; i < times; i++) {
             (bool done, ) = to.call(data);
             require(done);
         }
@@ -65,4 +65,27 @@ contract TestToken {
         }
         return true;
     }
+}
+
+/// A stranger's contract that names itself as its security module, so that Hyperlane's mailbox delivers any message to it.
+contract Stray {
+    uint32 private nonce;
+
+    function deliver(address mailbox, uint32 domain, uint256 times) external {
+        for (uint256 i = 0; i < times; i++) {
+            bytes memory message = abi.encodePacked(uint8(3), nonce++, uint32(0), bytes32(0), domain, uint256(uint160(address(this))));
+            (bool done, ) = mailbox.call(abi.encodeWithSignature("process(bytes,bytes)", "", message));
+            require(done);
+        }
+    }
+
+    function interchainSecurityModule() external view returns (address) {
+        return address(this);
+    }
+
+    function verify(bytes calldata, bytes calldata) external pure returns (bool) {
+        return true;
+    }
+
+    function handle(uint32, bytes32, bytes calldata) external payable {}
 }

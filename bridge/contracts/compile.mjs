@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 const here = (name) => new URL(name, import.meta.url);
 const solc = createRequire(here('../../e2e/clients/js/'))('solc');
 const WANTED = [['Hook.sol', 'Hook', 'bytecode'], ['Founder.sol', 'Founder', 'bytecode'], ['Founder.sol', 'Spawner', 'bytecode'],
-  ['Founder.sol', 'Trial', 'deployedBytecode'], ['TestToken.sol', 'TestToken', 'bytecode']];
+  ['Founder.sol', 'Trial', 'deployedBytecode'], ['TestToken.sol', 'TestToken', 'bytecode'], ['TestToken.sol', 'Stray', 'bytecode']];
 
 const sources = Object.fromEntries(WANTED.map(([file]) => [file, { content: readFileSync(here(file), 'utf8') }]));
 // Without the hash of the source, a changed comment leaves the code, and so every deployment's proof, as it is.

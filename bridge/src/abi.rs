@@ -7,6 +7,7 @@
 
 use alloy_primitives::{Address, Bytes};
 use alloy_sol_types::{SolCall, sol};
+use serde::{Deserialize, Serialize};
 
 sol! {
     #![sol(all_derives)]
@@ -24,15 +25,11 @@ sol! {
 
     interface Mailbox {
         event Dispatch(address indexed sender, uint32 indexed destination, bytes32 indexed recipient, bytes message);
-        event ProcessId(bytes32 indexed messageId);
+        event DispatchId(bytes32 indexed messageId);
 
         function initialize(address owner, address defaultIsm, address defaultHook, address requiredHook);
         function process(bytes metadata, bytes message);
         function delivered(bytes32 id) returns (bool);
-        function processedAt(bytes32 id) returns (uint48);
-        function nonce() returns (uint32);
-        function latestDispatchedId() returns (bytes32);
-        function deployedBlock() returns (uint256);
         function requiredHook() returns (address);
         function defaultHook() returns (address);
     }
@@ -46,20 +43,17 @@ sol! {
         function routers(uint32 domain) returns (bytes32);
         function hook() returns (address);
         function interchainSecurityModule() returns (address);
-        function feeRecipient() returns (address);
-        function feeHook() returns (address);
     }
 
     interface Lock {
         function initialize(address hook, address ism, address owner);
-        /// Returns the amount that third parties have deposited by using the router, which holds the bridge's locked
-        /// tokens, as a vault. These tokens do not back the wrapped token.
-        function totalAssets() returns (uint256);
-        function allowedRebalancers() returns (address[]);
     }
 
     interface WrappedToken {
         function initialize(uint256 supply, string name, string symbol, address hook, address ism, address owner);
+        function setFeeRecipient(address recipient);
+        function feeRecipient() returns (address);
+        function feeHook() returns (address);
     }
 
     interface Multisig {
@@ -112,6 +106,25 @@ sol! {
             uint256 daily;
         }
 
+        struct Fee {
+            uint256 flat;
+            uint256 basisPoints;
+        }
+
+        /// The record of a transfer that has left this chain.
+        struct Departure {
+            address recipient;
+            uint64 blockNumber;
+            uint128 amount;
+        }
+
+        /// The record of a transfer that was delivered on this chain, or cancelled there.
+        struct Arrival {
+            bytes32 id;
+            uint64 blockNumber;
+            bool isCancelled;
+        }
+
         /// A signature that a bridge agent publishes for the other agents. `kind` is 0 for a deposit, 1 for a
         /// withdrawal and 2 for a Safe (multi-signature wallet) transaction. `subject` is the transfer's id or the
         /// transaction's hash.
@@ -119,19 +132,23 @@ sol! {
             bytes32 subject;
             uint8 kind;
             uint32 nonce;
-            uint64 era;
+            uint64 epoch;
             bytes32 r;
             bytes32 s;
             uint8 v;
         }
 
-        event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 era,
+        event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 epoch,
             bytes32 r, bytes32 s, uint8 v);
-        event EraBegan(uint64 era);
 
         function publish(Entry[] entries);
-        function configure(Limits limits, bool paused, bool restricted, address[] add, address[] remove);
-        function setEra(uint64 era);
+        function configure(Limits limits, Fee fee, bool restricted, address[] add, address[] remove);
+        function setPaused(bool paused);
+        function beginEpoch(uint64 epoch);
+        function cancel(bytes32 id);
+        function refund(uint32 nonce, address recipient);
+        function release(address recipient, uint256 amount);
+        function collectFees(address recipient);
         /// Checks a transfer without making it, and reverts with the reason if this hook contract, which enforces the
         /// bridge's limits, would refuse it now.
         function check(bytes32 recipient, uint256 amount);
@@ -139,7 +156,13 @@ sol! {
         function left() returns (uint256 toLeave, uint256 toArrive);
         function allowList() returns (bool restricted, address[] accounts);
         function paused() returns (bool);
-        function era() returns (uint64);
+        function fee() returns (Fee);
+        function epoch() returns (uint64);
+        function epochBegan() returns (uint64);
+        function cancelled(bytes32 id) returns (bool);
+        function counts() returns (uint32 departed, uint64 arrived, uint64 blockNumber);
+        function readDepartures(uint256 first, uint256 count) returns (Departure[]);
+        function readArrivals(uint256 first, uint256 count) returns (Arrival[]);
     }
 
     interface Founder {
@@ -169,17 +192,19 @@ sol! {
         address[] validators;
         uint8 threshold;
         Hook.Limits limits;
+        Hook.Fee withdrawalFee;
         bool restricted;
         address[] allowed;
     }
 
     interface Trial {
-        function move(address token, address to, uint256 amount) returns (uint256 sent, uint256 received);
+        function move(address token, address to, uint256 amount) returns (uint256 sent, uint256 received, uint256 blockNumber);
     }
 }
 
 /// A contract call that transfers no native currency: the target address and the call data.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Call {
     pub to: Address,
     pub data: Bytes,

@@ -11,7 +11,7 @@ use anyhow::{Context, ensure};
 
 /// The folder with the Hyperlane and Safe bytecode, relative to the program's directory or to the cache, where
 /// `scripts/setup.sh bridge` installs it.
-const FOLDER: &str = "bridge-contracts/hyperlane-12.1.0-safe-1.4.1";
+const FOLDER: &str = "bridge-contracts/hyperlane-12.1.0-lock-7.1.2-safe-1.4.1";
 
 pub(crate) static HOOK: LazyLock<Bytes> = LazyLock::new(|| own(include_str!("../contracts/Hook.hex")));
 pub(crate) static FOUNDER: LazyLock<Bytes> = LazyLock::new(|| own(include_str!("../contracts/Founder.hex")));
@@ -49,9 +49,10 @@ pub(crate) const MAILBOX: Pinned = Pinned(
     "Mailbox",
     b256!("c861736ac49916fb6beb1ac9884fd214fee767e391ec899742ee28907ef0c3d3"),
 );
+/// The lock is from Hyperlane's release 7.1.2. In later releases it is also a vault, whose entries pass no hook.
 pub(crate) const LOCK: Pinned = Pinned(
     "HypERC20Collateral",
-    b256!("75a4561d1a2ec51783ca981287dd64ba343a39820da5348c1b900c04d4684b11"),
+    b256!("95acaf9e4bad8e589dd7c726939f9b4277d2d6c806c44b322d6dd66e8deb6776"),
 );
 pub(crate) const WRAPPED_TOKEN: Pinned = Pinned(
     "HypERC20",

@@ -4,76 +4,33 @@
 //! the difference between the declared settings and those in force, so agencies that declare the same settings sign the
 //! same transaction.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use alloy_primitives::{Address, B256, U256};
-use alloy_sol_types::{Eip712Domain, SolCall, SolStruct};
+use alloy_primitives::{Address, U256};
 use althing_bridge_types::{Settings, Side};
 
-use crate::abi::{Call, Hook, Multisig, Safe, SafeTx};
+use crate::abi::{Call, Hook, Multisig, Safe};
 use crate::deployment::{Contracts, Deployment};
-use crate::key::Signature;
-use crate::settings::{InvalidSettings, LIST_STEP, OnChain, accounts, check_settings};
+use crate::safe::{SENTINEL, SafeState, SafeTransaction};
+use crate::settings::{InvalidSettings, LIST_STEP, OnChain, accounts, check_settings, fee_on};
 
-/// The sentinel address that marks the start and end of a Safe's linked lists of owners and modules.
-pub(crate) const SENTINEL: Address = Address::with_last_byte(1);
-const DELEGATE_CALL: u8 = 1;
-
-/// A batch of calls that a Safe multi-signature wallet executes atomically.
+/// A Safe transaction that changes the bridge's settings on one chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SafeTransaction {
-    /// The digest that the owners sign. It covers the chain, the Safe and its nonce.
-    pub hash: B256,
-    /// A human-readable description of what the transaction changes.
+pub struct SettingsChange {
+    pub transaction: SafeTransaction,
+    /// The calls that the transaction makes.
+    pub calls: Vec<Call>,
+    /// A description of what the transaction changes, for people.
     pub summary: String,
-    safe: Address,
-    message: SafeTx,
 }
 
-impl SafeTransaction {
-    /// Creates the transaction that makes `calls` from the Safe in `contracts`, under the Safe's `nonce`.
-    pub fn new(contracts: &Contracts, nonce: u64, calls: &[Call], summary: String) -> Self {
-        let packed = calls.iter().flat_map(|call| {
-            let length = U256::from(call.data.len()).to_be_bytes::<32>();
-            [&[0][..], &call.to[..], &[0; 32], &length, &call.data].concat()
-        });
-        let transactions = packed.collect();
-        // With no gas and no price stated, a failing call reverts all and leaves the nonce unused.
-        let message = SafeTx {
-            to: contracts.multi_send,
-            data: Safe::multiSendCall { transactions }.abi_encode().into(),
-            operation: DELEGATE_CALL,
-            nonce: U256::from(nonce),
-            ..SafeTx::default()
-        };
-        let domain = Eip712Domain {
-            chain_id: Some(U256::from(contracts.chain_id)),
-            verifying_contract: Some(contracts.safe),
-            ..Eip712Domain::default()
-        };
+impl SettingsChange {
+    pub(crate) fn new(contracts: &Contracts, nonce: u64, calls: Vec<Call>, summary: String) -> Self {
         Self {
-            hash: message.eip712_signing_hash(&domain),
+            transaction: SafeTransaction::new(contracts, nonce, &calls),
+            calls,
             summary,
-            safe: contracts.safe,
-            message,
         }
-    }
-
-    /// Returns the call that executes this transaction, which any account may send, or `None` if too few current owners
-    /// have signed. The caller must have verified `signatures`.
-    pub fn execution(&self, on_chain: &OnChain, signatures: &BTreeMap<Address, Signature>) -> Option<Call> {
-        let needed = usize::from(on_chain.owners_threshold);
-        // A Safe requires signatures in ascending order of the signers' addresses.
-        let of_owners = signatures.iter().filter(|(it, _)| on_chain.owners.contains(it));
-        let signed: Vec<_> = of_owners.take(needed).map(|(_, it)| it.bytes()).collect();
-        let function = Safe::execTransactionCall {
-            to: self.message.to,
-            data: self.message.data.clone(),
-            operation: self.message.operation,
-            signatures: signed.concat().into(),
-            ..Safe::execTransactionCall::default()
-        };
-        (signed.len() == needed).then(|| Call::new(self.safe, &function))
     }
 }
 
@@ -90,12 +47,18 @@ pub fn next_change(
     side: Side,
     on_chain: &OnChain,
     desired: &Settings,
-) -> Result<Option<SafeTransaction>, InvalidSettings> {
+) -> Result<Option<SettingsChange>, InvalidSettings> {
     check_settings(desired)?;
     let contracts = &deployment.sides[side];
+    let change = |calls, summary| SettingsChange::new(contracts, on_chain.safe.nonce, calls, summary);
+    let set_paused = |paused| Call::new(contracts.hook, &Hook::setPausedCall { paused });
+    // A pause goes alone, so that agencies whose manifests differ in other fields still sign the same transaction.
+    if desired.paused && !on_chain.paused {
+        return Ok(Some(change(vec![set_paused(true)], "pause".to_owned())));
+    }
     let validators = accounts(desired);
     let threshold = desired.threshold;
-    let mut calls = owner_calls(contracts.safe, on_chain, &validators, threshold);
+    let mut calls = owner_calls(contracts.safe, &on_chain.safe, &validators, threshold);
     let mut effects = Vec::new();
     if !calls.is_empty() || (&validators, threshold) != (&on_chain.validators, on_chain.threshold) {
         effects.push(format!("set {} signers with threshold {threshold}", validators.len()));
@@ -110,7 +73,7 @@ pub fn next_change(
     let wanted = list.unwrap_or(&nobody);
     let configure = Hook::configureCall {
         limits: desired.limits.into(),
-        paused: desired.paused,
+        fee: fee_on(side, desired.withdrawal_fee).into(),
         restricted: list.is_some(),
         add: wanted.difference(listed).take(LIST_STEP).copied().collect(),
         remove: listed.difference(wanted).take(LIST_STEP).copied().collect(),
@@ -122,24 +85,27 @@ pub fn next_change(
             configure.restricted != on_chain.restricted || !is_list_kept,
             "change the allow-list",
         ),
-        (desired.paused && !on_chain.paused, "pause"),
-        (!desired.paused && on_chain.paused, "resume"),
+        (configure.fee != on_chain.fee.into(), "set the fee"),
     ];
     if differences.iter().any(|(differs, _)| *differs) {
         calls.push(Call::new(contracts.hook, &configure));
     }
     effects.extend(differences.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-    Ok((!calls.is_empty()).then(|| SafeTransaction::new(contracts, on_chain.safe_nonce, &calls, effects.join(", "))))
+    if on_chain.paused && !desired.paused {
+        calls.push(set_paused(false));
+        effects.push("resume".to_owned());
+    }
+    Ok((!calls.is_empty()).then(|| change(calls, effects.join(", "))))
 }
 
 /// Returns the calls that set the Safe's owners to `wanted` and its threshold to `threshold`. Additions come before
 /// removals, so that the Safe never has fewer owners than its threshold.
-fn owner_calls(safe: Address, on_chain: &OnChain, wanted: &[Address], threshold: u8) -> Vec<Call> {
+fn owner_calls(safe: Address, state: &SafeState, wanted: &[Address], threshold: u8) -> Vec<Call> {
     let mut calls = Vec::new();
-    let mut owners = on_chain.owners.clone();
-    let before = U256::from(on_chain.owners_threshold);
+    let mut owners = state.owners.clone();
+    let before = U256::from(state.threshold);
     let after = U256::from(threshold);
-    for &owner in wanted.iter().filter(|it| !on_chain.owners.contains(it)) {
+    for &owner in wanted.iter().filter(|it| !state.owners.contains(it)) {
         let threshold = before;
         calls.push(Call::new(safe, &Safe::addOwnerWithThresholdCall { owner, threshold }));
         owners.insert(0, owner);

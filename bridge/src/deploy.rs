@@ -1,24 +1,25 @@
 //! Deploys a bridge's contracts on both chains.
 //!
 //! After checking the token, it creates a `Founder` contract on each chain. That contract creates and configures all
-//! the others in four transactions, and the result is verified. Progress is recorded only on the chains, so repeating
+//! the others in four transactions. On a group, the deployer then gives up its rights as their manager. The result is verified. Progress is recorded only on the chains, so repeating
 //! the call resumes an interrupted deployment.
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, U256};
 use alloy_sol_types::{SolCall, SolValue};
-use althing_bridge_types::{Settings, Side, Sides};
+use althing_bridge_types::{Settings, Side, Sides, Token};
 use althing_types::text::shortened;
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use serde_json::json;
 
 use crate::abi::{Call, Charter, Erc20, Founder, Trial};
 use crate::artifacts::{self, Artifacts};
 use crate::deployment::{Deployment, domain};
+use crate::group;
 use crate::key::Key;
 use crate::rpc::{Block, Client};
 use crate::script;
 use crate::settings::{LIST_STEP, accounts, check_settings};
-use crate::verify::verify;
+use crate::verify::{check_block_number, verify};
 
 /// How many of the deploying account's latest transactions are searched for a deployment to resume.
 const NONCES_SEARCHED: u64 = 32;
@@ -63,7 +64,7 @@ pub async fn deploy(
             .await
             .with_context(|| format!("read {side}"))?;
     }
-    let charter = charter(parties.foreign.client, chain_ids, token, settings).await?;
+    let charter = charter(chain_ids, read_token(parties.foreign.client, token).await?, settings);
     let terms: Bytes = charter.abi_encode().into();
     try_token(parties.foreign, &charter).await?;
 
@@ -87,17 +88,17 @@ pub async fn deploy(
         let Party { client, key } = parties[side];
         let (founder, done) = founders[side];
         let batches = script::batches(&deployment, side, &charter);
-        let due = batches.iter().zip(script::transcripts(&batches)).enumerate();
-        let due: Vec<_> = due.skip_while(|(_, (_, previous))| *previous != done).collect();
-        for (index, (batch, previous)) in due {
+        let runs = batches.iter().zip(script::runs(&batches, artifacts));
+        let due: Vec<_> = runs.skip_while(|(_, run)| run.previous != done).collect();
+        for (batch, run) in due {
             progress(&format!("{side}: creating {}", batch.name));
-            let run = Founder::runCall {
-                previous,
-                steps: batch.steps(artifacts),
-                seal: index + 1 == batches.len(),
-            };
             let sent = client.transact(key, &Call::new(founder, &run)).await;
             sent.with_context(|| failure(side, parties[side]))?;
+        }
+        if group::governance(client, Block::Latest).await?.is_some() {
+            progress(&format!("{side}: making the Safe the only manager of the contracts"));
+            let handed = group::hand_over(client, key, &deployment.sides[side]).await;
+            handed.with_context(|| failure(side, parties[side]))?;
         }
         verify(client, &deployment, side, Block::Latest).await?;
     }
@@ -150,20 +151,16 @@ impl Party<'_> {
 
     async fn spawn(&self, terms: &Bytes) -> anyhow::Result<Address> {
         let founder = script::founder_code(self.key.address(), terms);
-        let code = [&artifacts::SPAWNER[..], &(founder.clone(),).abi_encode_params()].concat();
-        let hash = self.client.send(self.key, TxKind::Create, code.into()).await?;
+        let code = script::spawner_code(&founder);
+        let hash = self.client.send(self.key, TxKind::Create, code).await?;
         let spawner = self.client.confirm(hash).await?.contract_address;
         let spawner = spawner.context("the receipt names no contract")?;
         Ok(spawner.create2_from_code(B256::ZERO, founder))
     }
 }
 
-async fn charter(
-    client: &Client,
-    chain_ids: Sides<u64>,
-    token: Address,
-    settings: &Settings,
-) -> anyhow::Result<Charter> {
+/// Reads the name, symbol and decimals of an ERC-20 token. Fails if a request fails, or the contract has no decimals.
+pub async fn read_token(client: &Client, token: Address) -> anyhow::Result<Token> {
     let decimals = client.call(token, &Erc20::decimalsCall, Block::Latest).await;
     let decimals = decimals.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))?;
     // ERC-20 makes `name` and `symbol` optional, and some old tokens do not return them as strings.
@@ -172,19 +169,30 @@ async fn charter(
         Err(crate::rpc::Error::Reverted(_) | crate::rpc::Error::OtherContract { .. }) => Ok("TOKEN".to_owned()),
         Err(error) => Err(error),
     };
-    Ok(Charter {
-        foreignChainId: chain_ids.foreign,
-        homeChainId: chain_ids.home,
-        token,
+    Ok(Token {
+        address: token,
         name: text(client.call(token, &Erc20::nameCall, Block::Latest).await)?,
         symbol: text(client.call(token, &Erc20::symbolCall, Block::Latest).await)?,
         decimals,
+    })
+}
+
+/// Returns the parameters of a deployment, which the `Founder` on each chain stores.
+pub(crate) fn charter(chain_ids: Sides<u64>, token: Token, settings: &Settings) -> Charter {
+    Charter {
+        foreignChainId: chain_ids.foreign,
+        homeChainId: chain_ids.home,
+        token: token.address,
+        name: token.name,
+        symbol: token.symbol,
+        decimals: token.decimals,
         validators: accounts(settings),
         threshold: settings.threshold,
         limits: settings.limits.into(),
+        withdrawalFee: settings.withdrawal_fee.into(),
         restricted: settings.allow_list.is_some(),
         allowed: settings.allow_list.iter().flatten().take(LIST_STEP).copied().collect(),
-    })
+    }
 }
 
 /// Simulates a transfer of the token, and fails unless exactly the stated amount leaves and arrives. With a token that
@@ -203,7 +211,8 @@ async fn try_token(Party { client, key }: Party<'_>, charter: &Charter) -> anyho
     let to = Address::from_word(alloy_primitives::keccak256("a stranger"));
     let data = Bytes::from(Trial::moveCall { token, to, amount }.abi_encode());
     let overrides = json!({account.to_string(): {"code": *artifacts::TRIAL}});
-    let params = json!([{"to": account, "data": data}, Block::Latest, overrides]);
+    let height = client.height().await?;
+    let params = json!([{"to": account, "data": data}, Block::Number(height), overrides]);
     let answer: anyhow::Result<Bytes> = client.request("eth_call", params).await.map_err(Into::into);
     let moved = answer.and_then(|answer| Ok(Trial::moveCall::abi_decode_returns(&answer)?));
     let moved = moved.context("simulate a transfer of the token, which needs an endpoint with state overrides")?;
@@ -213,5 +222,7 @@ async fn try_token(Party { client, key }: Party<'_>, charter: &Charter) -> anyho
         moved.sent,
         moved.received
     );
+    check_block_number(height, moved.blockNumber.saturating_to())
+        .map_err(|why| anyhow!("the foreign chain cannot have a bridge: {why}"))?;
     Ok(())
 }

@@ -73,6 +73,11 @@ impl Contracts {
             ("router", self.router),
         ]
     }
+
+    /// Returns the display name and address of every contract: the `Founder`, and those that it creates.
+    pub fn all(&self) -> impl Iterator<Item = (&'static str, Address)> + use<> {
+        [("founder", self.founder)].into_iter().chain(self.created())
+    }
 }
 
 /// The addresses of a bridge on both chains, as derived from its manifest. Use [`crate::verify`] to check that the

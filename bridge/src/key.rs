@@ -137,6 +137,15 @@ impl Signature {
         Some(address(&signature.recover(Message::from_digest(digest.0)).ok()?))
     }
 
+    /// Decodes `r`, `s` and `v`. The result need not be a valid signature.
+    pub fn from_bytes(bytes: &[u8; 65]) -> Self {
+        Self {
+            r: B256::from_slice(&bytes[..32]),
+            s: B256::from_slice(&bytes[32..64]),
+            v: bytes[64],
+        }
+    }
+
     /// Returns the signature encoded as `r`, `s` and `v`.
     pub fn bytes(&self) -> [u8; 65] {
         let mut bytes = [self.v; 65];

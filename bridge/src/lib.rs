@@ -18,6 +18,8 @@
 //! - `script` lists the deployment steps, and `deploy` runs them on both chains.
 //! - `verify` checks deployed contracts and reads their settings.
 //! - `settings` validates declared settings, and `change` derives the Safe transaction that applies them.
+//! - `safe` builds the transactions of a Safe, and `proposal` is the file in which agencies sign one without their agents.
+//! - `group` reads a group's governance state, and deals with the managers of its contracts.
 //! - `state` reads balances and the progress of transfers without an agent.
 //! - `agent` signs and delivers transfers. It runs as the program `althing-bridge`.
 //! - `rpc` is a client for Ethereum's JSON-RPC, and `key` signs digests and transactions.
@@ -29,9 +31,12 @@ mod artifacts;
 pub mod change;
 mod deploy;
 mod deployment;
+mod group;
 mod key;
 mod message;
+pub mod proposal;
 pub mod rpc;
+pub mod safe;
 mod script;
 mod settings;
 pub mod state;
@@ -40,9 +45,9 @@ mod verify;
 
 pub use abi::Call;
 pub use artifacts::Artifacts;
-pub use deploy::{Party, deploy};
+pub use deploy::{Party, deploy, read_token};
 pub use deployment::{Contracts, Deployment, domain};
 pub use key::{Fees, Key, KeyError, Signature, Unsigned};
 pub use message::Message;
 pub use settings::{InvalidSettings, OnChain, check_settings};
-pub use verify::{VerifyError, verify};
+pub use verify::{VerifyError, read_settings, verify};

@@ -8,9 +8,10 @@ use alloy_primitives::{Address, B256, Bytes, U256, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
 use althing_bridge_types::Side;
 
-use crate::abi::{Charter, Founder, Lock, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
+use crate::abi::{Charter, Founder, Hook, Lock, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
 use crate::artifacts::{self, Artifacts, Pinned};
 use crate::deployment::Deployment;
+use crate::settings::fee_on;
 
 #[derive(Debug)]
 enum Step {
@@ -32,17 +33,18 @@ impl Batch {
     /// Returns the running hash of deployment steps that the `Founder` factory contract holds after this batch, given
     /// the hash `before` it.
     pub(crate) fn transcript(&self, before: B256) -> B256 {
-        self.steps.iter().fold(before, |transcript, step| {
+        let after_steps = self.steps.iter().fold(before, |transcript, step| {
             let (to, code, data) = match step {
                 Step::Pinned(pinned, data) => (Address::ZERO, pinned.1, data),
                 Step::Own(code, data) => (Address::ZERO, keccak256(code), data),
                 Step::Call(to, data) => (*to, keccak256([]), data),
             };
             keccak256([&transcript[..], &to[..], &code[..], data].concat())
-        })
+        });
+        keccak256(after_steps)
     }
 
-    pub(crate) fn steps(&self, artifacts: &Artifacts) -> Vec<Founder::Step> {
+    fn steps(&self, artifacts: &Artifacts) -> Vec<Founder::Step> {
         let step = |step: &Step| {
             let (to, code, data) = match step {
                 Step::Pinned(pinned, data) => (Address::ZERO, artifacts.code(*pinned), data),
@@ -60,6 +62,23 @@ impl Batch {
 pub(crate) fn founder_code(deployer: Address, charter: &Bytes) -> Bytes {
     let arguments = (deployer, charter.clone()).abi_encode_params();
     [&artifacts::FOUNDER[..], &arguments].concat().into()
+}
+
+/// Returns the creation code of a contract that creates the `Founder` with this `founder_code`, by `CREATE2`.
+pub(crate) fn spawner_code(founder_code: &Bytes) -> Bytes {
+    let arguments = (founder_code.clone(),).abi_encode_params();
+    [&artifacts::SPAWNER[..], &arguments].concat().into()
+}
+
+/// Returns the calls to the `Founder` that run the `batches`, one for each.
+pub(crate) fn runs(batches: &[Batch], artifacts: &Artifacts) -> Vec<Founder::runCall> {
+    let runs = batches.iter().zip(transcripts(batches)).enumerate();
+    let runs = runs.map(|(index, (batch, previous))| Founder::runCall {
+        previous,
+        steps: batch.steps(artifacts),
+        seal: index + 1 == batches.len(),
+    });
+    runs.collect()
 }
 
 /// Returns the running hash of deployment steps that the `Founder` factory contract holds before each batch and after
@@ -136,15 +155,15 @@ fn hook_arguments(deployment: &Deployment, side: Side, charter: &Charter) -> Vec
     // Addresses that may not receive transfers. They include the origin's contracts, because a user who pastes such an
     // address has no key for it on the destination.
     let mut closed = vec![deployment.token];
-    for contracts in Side::BOTH.map(|it| deployment.sides[it]) {
-        closed.push(contracts.founder);
-        closed.extend(contracts.created().map(|(_, address)| address));
+    for side in Side::BOTH {
+        closed.extend(deployment.sides[side].all().map(|(_, address)| address));
     }
     let (token, restricted, allowed) = match side {
         Side::Foreign => (deployment.token, charter.restricted, charter.allowed.clone()),
         Side::Home => (Address::ZERO, false, Vec::new()),
     };
     let limits = charter.limits.clone();
+    let fee = Hook::Fee::from(fee_on(side, charter.withdrawalFee.clone().into()));
     (
         own.safe,
         own.mailbox,
@@ -153,6 +172,7 @@ fn hook_arguments(deployment: &Deployment, side: Side, charter: &Charter) -> Vec
         token,
         closed,
         limits,
+        fee,
         restricted,
         allowed,
     )
@@ -165,10 +185,12 @@ fn router(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<Step> {
     let hook = Address::ZERO;
     let ism = own.hook;
     let owner = own.founder;
-    let arguments = |first: B256| (first, U256::ONE, U256::ONE, own.mailbox).abi_encode_params();
     match side {
         Side::Foreign => vec![
-            Step::Pinned(artifacts::LOCK, arguments(deployment.token.into_word())),
+            Step::Pinned(
+                artifacts::LOCK,
+                (deployment.token, U256::ONE, own.mailbox).abi_encode_params(),
+            ),
             call(own.router, &Lock::initializeCall { hook, ism, owner }),
         ],
         Side::Home => {
@@ -183,9 +205,10 @@ fn router(deployment: &Deployment, side: Side, charter: &Charter) -> Vec<Step> {
             vec![
                 Step::Pinned(
                     artifacts::WRAPPED_TOKEN,
-                    arguments(B256::with_last_byte(charter.decimals)),
+                    (U256::from(charter.decimals), U256::ONE, U256::ONE, own.mailbox).abi_encode_params(),
                 ),
                 call(own.router, &initialize),
+                call(own.router, &WrappedToken::setFeeRecipientCall { recipient: own.hook }),
             ]
         }
     }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::{Address, U256};
-use althing_bridge_types::{Founding, Limits, Settings, Token};
+use althing_bridge_types::{Fee, Founding, Limits, Settings, Side, Token};
 
 use crate::abi::Hook;
+use crate::safe::SafeState;
 
 const SIGNERS_MAX: usize = 32;
 /// The maximum number of accounts that one transaction adds to the allow-list, and also that it removes. Each costs
@@ -18,24 +19,22 @@ pub struct OnChain {
     /// The accounts that sign transfers, in the order in which a delivery must list their signatures.
     pub validators: Vec<Address>,
     pub threshold: u8,
-    /// The owners of the Safe multi-signature wallet, in the order of its linked list. Changes made by bridge agents
-    /// keep them equal to the validators.
-    pub owners: Vec<Address>,
-    pub owners_threshold: u8,
-    /// The Safe's nonce, which is the number of transactions that it has executed.
-    pub safe_nonce: u64,
+    /// The Safe that owns the contracts. Changes made by bridge agents keep its owners equal to the validators.
+    pub safe: SafeState,
     pub limits: Limits,
+    /// The fee for a transfer from this chain.
+    pub fee: Fee,
     /// Whether bridge transfers from this chain may go only to the recipients in `listed`. Declaring an allow-list sets
     /// this only on the foreign chain, so that withdrawals from the group's chain stay unrestricted.
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
     pub paused: bool,
     pub epoch: u64,
+    /// The number of the block in which the epoch began. For epoch 0, that is the block that created the hook.
+    pub epoch_began: u64,
     /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,
-    /// The block in which the Hyperlane mailbox contract was deployed. Searches for the bridge's events start here.
-    pub first_block: u64,
 }
 
 /// The reason why declared bridge settings are invalid. Such settings are never deployed or signed.
@@ -48,7 +47,7 @@ pub struct InvalidSettings(String);
 /// # Errors
 ///
 /// Fails if there are more than 32 signers, the threshold is out of range or one agency reaches it alone, an account is
-/// reserved or listed twice, or the limits contradict each other.
+/// reserved or listed twice, the limits contradict each other, or the fee is out of range.
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     let refuse = |why: String| Err(InvalidSettings(why));
     let signers = &settings.signers;
@@ -74,14 +73,31 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
             ));
         }
     }
-    let limits = Hook::Limits::from(settings.limits);
-    if limits.minimum > limits.maximum || limits.maximum > limits.daily {
-        return refuse(
-            "spec.limits: the minimum must not exceed the maximum, and the maximum must not exceed the daily limit"
-                .to_owned(),
-        );
+    let Limits {
+        minimum,
+        maximum,
+        daily,
+    } = settings.limits;
+    if ![U256::ONE, minimum, maximum, daily, U256::from(u128::MAX)].is_sorted() {
+        return refuse("spec.limits: accepted are 1 <= minimum <= maximum <= daily < 2^128".to_owned());
+    }
+    // Without a share of the amount, a holder could use up the daily limit for nothing by moving tokens back and forth.
+    let fee = settings.withdrawal_fee;
+    if !(1..=Fee::BASIS_POINTS_MAX).contains(&fee.basis_points) || fee.flat > U256::from(u128::MAX) {
+        return refuse(format!(
+            "spec.withdrawalFee: accepted are 1 to {} basisPoints, and a flat part below 2^128",
+            Fee::BASIS_POINTS_MAX
+        ));
     }
     Ok(())
+}
+
+/// Returns the fee for a transfer from `side`. Deposits are free, because their senders pay for gas and agents do not.
+pub(crate) fn fee_on(side: Side, withdrawal_fee: Fee) -> Fee {
+    match side {
+        Side::Foreign => Fee::default(),
+        Side::Home => withdrawal_fee,
+    }
 }
 
 /// Returns the signers' accounts in ascending order, so that their order in a manifest does not matter.
@@ -91,23 +107,51 @@ pub(crate) fn accounts(settings: &Settings) -> Vec<Address> {
 }
 
 impl From<Limits> for Hook::Limits {
-    fn from(limits: Limits) -> Self {
-        let daily = limits.per_day.unwrap_or(U256::MAX);
+    fn from(
+        Limits {
+            minimum,
+            maximum,
+            daily,
+        }: Limits,
+    ) -> Self {
         Self {
-            minimum: limits.minimum.unwrap_or_default().max(U256::ONE),
-            maximum: limits.per_transfer.unwrap_or(daily),
+            minimum,
+            maximum,
             daily,
         }
     }
 }
 
 impl From<Hook::Limits> for Limits {
-    fn from(limits: Hook::Limits) -> Self {
-        let unless = |absent, value| (value != absent).then_some(value);
+    fn from(
+        Hook::Limits {
+            minimum,
+            maximum,
+            daily,
+        }: Hook::Limits,
+    ) -> Self {
         Self {
-            minimum: unless(U256::ONE, limits.minimum),
-            per_transfer: unless(U256::MAX, limits.maximum),
-            per_day: unless(U256::MAX, limits.daily),
+            minimum,
+            maximum,
+            daily,
+        }
+    }
+}
+
+impl From<Fee> for Hook::Fee {
+    fn from(fee: Fee) -> Self {
+        Self {
+            flat: fee.flat,
+            basisPoints: U256::from(fee.basis_points),
+        }
+    }
+}
+
+impl From<Hook::Fee> for Fee {
+    fn from(fee: Hook::Fee) -> Self {
+        Self {
+            flat: fee.flat,
+            basis_points: fee.basisPoints.saturating_to(),
         }
     }
 }

@@ -6,15 +6,15 @@ use alloy_primitives::{Address, B256, U256};
 use alloy_sol_types::SolEvent;
 use althing_bridge_types::{Side, Sides, Stage, Transfer};
 
-use crate::abi::{Erc20, Hook, Lock, Mailbox};
+use crate::abi::{Erc20, Hook, Mailbox};
 use crate::deployment::Deployment;
 use crate::key::Signature;
 use crate::message::Message;
 use crate::rpc::{Block, Client, Error, Filter, Receipt};
 use crate::settings::OnChain;
-use crate::verify::{VerifyError, verify};
+use crate::verify::{VerifyError, check_decimals, read_settings, verify};
 
-/// A handle for querying a bridge whose contracts have been verified on both chains.
+/// A handle for querying a bridge on both of its chains.
 #[derive(Debug)]
 pub struct Bridge<'a> {
     pub clients: &'a Sides<Client>,
@@ -40,6 +40,22 @@ impl<'a> Bridge<'a> {
     pub async fn open(clients: &'a Sides<Client>, deployment: Deployment) -> Result<Self, VerifyError> {
         let read = |side| verify(&clients[side], &deployment, side, Block::Latest);
         let (foreign, home) = futures::try_join!(read(Side::Foreign), read(Side::Home))?;
+        check_decimals(Sides {
+            foreign: &foreign,
+            home: &home,
+        })?;
+        Ok(Self {
+            clients,
+            deployment,
+            settings: Sides { foreign, home },
+        })
+    }
+
+    /// Reads the settings on both chains, even if the contracts are in a state that [`Self::open`] refuses. No tokens should be
+    /// sent to such a bridge.
+    pub async fn open_unverified(clients: &'a Sides<Client>, deployment: Deployment) -> Result<Self, VerifyError> {
+        let read = |side| read_settings(&clients[side], &deployment, side);
+        let (foreign, home) = futures::try_join!(read(Side::Foreign), read(Side::Home))?;
         Ok(Self {
             clients,
             deployment,
@@ -63,7 +79,7 @@ impl<'a> Bridge<'a> {
             held: held(client, &self.deployment, side, Block::Latest).await?,
             // The last block of an idle group may be days old.
             left: client.call(own.hook, &Hook::leftCall, Block::Pending).await?.toLeave,
-            sent: client.call(own.mailbox, &Mailbox::nonceCall, Block::Latest).await?,
+            sent: client.call(own.hook, &Hook::countsCall, Block::Latest).await?.departed,
         })
     }
 
@@ -106,7 +122,7 @@ impl<'a> Bridge<'a> {
             id,
             origin,
             nonce: message.nonce,
-            transaction: receipt.transaction_hash,
+            transaction: Some(receipt.transaction_hash),
             block: receipt.block_number.to(),
             recipient: message.recipient,
             amount: message.amount,
@@ -116,6 +132,14 @@ impl<'a> Bridge<'a> {
         let mailbox = self.deployment.sides[to].mailbox;
         let delivered = Mailbox::deliveredCall { id };
         if self.clients[to].call(mailbox, &delivered, Block::Latest).await? {
+            return Ok(transfer);
+        }
+        let hook = self.deployment.sides[to].hook;
+        if self.clients[to]
+            .call(hook, &Hook::cancelledCall { id }, Block::Latest)
+            .await?
+        {
+            transfer.stage = Stage::Cancelled;
             return Ok(transfer);
         }
         let signatures = self.signatures(origin, message).await?;
@@ -145,7 +169,7 @@ impl<'a> Bridge<'a> {
             let topics: [B256; 3] = [Hook::Signed::SIGNATURE_HASH, validator.into_word(), message.id()];
             let topics = topics.map(|topic| vec![topic]).into();
             let filter = Filter { address, topics };
-            let mut from = self.settings.home.first_block;
+            let mut from = self.settings.home.epoch_began;
             while from <= head && !signatures.contains_key(&validator) {
                 let (logs, last) = match client.logs(&filter, from, head).await {
                     Err(error) if error.is_too_much() => break,
@@ -166,15 +190,13 @@ impl<'a> Bridge<'a> {
 }
 
 /// Reads the amount locked (on the foreign chain) or the supply of the wrapped token (on the group) at block `at`.
-/// Tokens deposited through the locking contract's vault interface, rather than bridged, belong to their depositors and
-/// are not counted.
 pub(crate) async fn held(client: &Client, deployment: &Deployment, side: Side, at: Block) -> Result<U256, Error> {
     let router = deployment.sides[side].router;
     match side {
         Side::Foreign => {
-            let balance = Erc20::balanceOfCall { account: router };
-            let balance = client.call(deployment.token, &balance, at).await?;
-            Ok(balance.saturating_sub(client.call(router, &Lock::totalAssetsCall, at).await?))
+            client
+                .call(deployment.token, &Erc20::balanceOfCall { account: router }, at)
+                .await
         }
         Side::Home => client.call(router, &Erc20::totalSupplyCall, at).await,
     }

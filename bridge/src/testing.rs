@@ -5,15 +5,16 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use alloy_primitives::{Address, TxKind, U256, keccak256};
-use alloy_sol_types::sol;
-use althing_bridge_types::{Settings, Side, Sides, Signer};
+use alloy_primitives::{Address, B256, Bytes, TxKind, U256, keccak256};
+use alloy_sol_types::{SolCall, SolValue, sol};
+use althing_bridge_types::{Fee, Limits, Settings, Side, Sides, Signer, Token};
 use anyhow::Context;
 use serde_json::{Value, json};
 
 use crate::abi::{Call, Erc20};
+use crate::deploy::charter;
 use crate::rpc::{Client, Receipt};
-use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy};
+use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy, script};
 
 const ANVIL: &str = "../e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";
 /// The amount that [`deploy_token`] mints for its deployer, in the smallest unit. The token is `TEST`, with 9 decimals.
@@ -26,7 +27,12 @@ sol! {
         /// returns no value.
         function adopt(uint8 habit);
         function mint(address to, uint256 amount);
-        function twice(address to, bytes data);
+        function repeat(address to, bytes data, uint256 times);
+    }
+
+    /// A stranger's contract to which a mailbox delivers any message.
+    interface Stray {
+        function deliver(address mailbox, uint32 domain, uint256 times);
     }
 }
 
@@ -85,11 +91,20 @@ pub async fn fund(anvil: &Client, account: Address) -> anyhow::Result<()> {
     Ok(anvil.request::<Value>("anvil_setBalance", params).await.map(drop)?)
 }
 
+async fn create(client: &Client, key: &Key, code: &str) -> anyhow::Result<Address> {
+    let hash = client.send(key, TxKind::Create, artifacts::own(code)).await?;
+    let receipt = client.confirm(hash).await?;
+    receipt.contract_address.context("the contract's address")
+}
+
+/// Deploys a contract with the interface [`Stray`].
+pub async fn deploy_stray(client: &Client, key: &Key) -> anyhow::Result<Address> {
+    create(client, key, include_str!("../contracts/Stray.hex")).await
+}
+
 /// Deploys the test token on any chain, and gives its deployer [`SUPPLY`].
 pub async fn deploy_token(client: &Client, key: &Key) -> anyhow::Result<Address> {
-    let code = artifacts::own(include_str!("../contracts/TestToken.hex"));
-    let receipt = client.confirm(client.send(key, TxKind::Create, code).await?).await?;
-    let token = receipt.contract_address.context("the token's address")?;
+    let token = create(client, key, include_str!("../contracts/TestToken.hex")).await?;
     let to = key.address();
     let amount = U256::from(SUPPLY);
     client
@@ -98,7 +113,7 @@ pub async fn deploy_token(client: &Client, key: &Key) -> anyhow::Result<Address>
     Ok(token)
 }
 
-/// Returns bridge settings with these signers and no limits. The agencies are named `agency-a`, `agency-b` and so on.
+/// Returns bridge settings with these signers, limits that admit the whole supply, and the lowest fee. The agencies are named `agency-a`, `agency-b` and so on.
 pub fn settings(signers: &[Key], threshold: u8) -> Settings {
     let signer = |(key, letter): (&Key, char)| Signer {
         agency: format!("agency-{letter}"),
@@ -107,8 +122,37 @@ pub fn settings(signers: &[Key], threshold: u8) -> Settings {
     Settings {
         signers: signers.iter().zip('a'..).map(signer).collect(),
         threshold,
+        limits: Limits {
+            minimum: U256::ONE,
+            maximum: U256::from(SUPPLY),
+            daily: U256::from(SUPPLY),
+        },
+        withdrawal_fee: Fee {
+            flat: U256::ZERO,
+            basis_points: 1,
+        },
         ..Settings::default()
     }
+}
+
+/// Returns the addresses of a bridge, and for each side the transactions with which [`deploy`] creates it: the first creates
+/// a contract, and the others are calls to the `Founder`. `deployers` must not have sent a transaction before.
+pub fn deployment_transactions(
+    deployers: Sides<Address>,
+    token: Token,
+    settings: &Settings,
+) -> anyhow::Result<(Deployment, Sides<Vec<Bytes>>)> {
+    let artifacts = Artifacts::find()?;
+    let charter = charter(TwoAnvils::CHAIN_IDS, token, settings);
+    let code = Sides::from_fn(|side| script::founder_code(deployers[side], &charter.abi_encode().into()));
+    let founders = Sides::from_fn(|side| deployers[side].create(0).create2_from_code(B256::ZERO, &code[side]));
+    let deployment = Deployment::new(charter.token, TwoAnvils::CHAIN_IDS, founders);
+    let transactions = Sides::from_fn(|side| {
+        let runs = script::runs(&script::batches(&deployment, side, &charter), &artifacts);
+        let runs = runs.iter().map(|run| run.abi_encode().into());
+        [script::spawner_code(&code[side])].into_iter().chain(runs).collect()
+    });
+    Ok((deployment, transactions))
 }
 
 /// A bridge deployed between two `anvil` test chains, without agents.

@@ -1,19 +1,20 @@
 //! Verifies a bridge's contracts on one chain and reads their settings.
 //!
-//! It checks how the contracts were deployed, their code, their references to each other and the Safe's configuration.
+//! It checks how the contracts were deployed, their code, their references to each other, the Safe's configuration
+//! and, on a group, their managers.
 //! It needs no bytecode files and does not trust the deployer.
 
 use alloy_primitives::{Address, B256, Bytes, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
-use althing_bridge_types::{Founding, Side, Token};
+use althing_bridge_types::{Founding, Side, Sides, Token};
 use serde_json::json;
 
-use crate::abi::{Charter, Founder, Hook, Lock, Mailbox, Multisig, Ownable, Router, Safe};
-use crate::change::SENTINEL;
+use crate::abi::{Charter, Erc20, Founder, Hook, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
 use crate::deployment::{Contracts, Deployment};
 use crate::rpc::{self, Block, Client};
-use crate::script;
+use crate::safe::{SENTINEL, SafeState};
 use crate::settings::OnChain;
+use crate::{group, script};
 
 /// The reason why a bridge's contracts could not be verified.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -38,7 +39,7 @@ impl From<rpc::Error> for VerifyError {
 }
 
 /// Verifies the deployment history, code, configuration and ownership of the contracts on `side` at `block`, and
-/// returns their settings. This takes about 45 requests.
+/// returns their settings. This takes about 45 requests, and 75 on a group.
 ///
 /// # Errors
 ///
@@ -49,18 +50,57 @@ pub async fn verify(
     side: Side,
     block: Block,
 ) -> Result<OnChain, VerifyError> {
-    let reader = Reader {
-        client,
-        deployment,
-        side,
-        own: &deployment.sides[side],
-        block,
-    };
+    let reader = Reader::new(client, deployment, side, block);
     let charter = reader.founding().await?;
+    reader.decimals(&charter).await?;
     reader.code().await?;
     reader.wiring().await?;
     reader.safe().await?;
-    reader.settings(charter).await
+    reader.managers().await?;
+    let on_chain = reader.settings(charter).await?;
+    // Hyperlane's module counts a validator as often as it is listed.
+    let distinct: std::collections::BTreeSet<_> = on_chain.validators.iter().collect();
+    reader.require(
+        distinct.len() == on_chain.validators.len(),
+        "a validator is listed twice",
+    )?;
+    let lowest = on_chain.threshold.min(on_chain.safe.threshold);
+    reader.require(lowest >= 2, "a single key reaches the threshold")?;
+    Ok(on_chain)
+}
+
+/// Returns the settings on `side`. Unlike [`verify`], it checks only how the contracts were made, and not their present state.
+///
+/// # Errors
+///
+/// Returns `Wrong` if they were not made as a bridge, and `Rpc` if the chain cannot be read.
+pub async fn read_settings(client: &Client, deployment: &Deployment, side: Side) -> Result<OnChain, VerifyError> {
+    let reader = Reader::new(client, deployment, side, Block::Latest);
+    reader.settings(reader.founding().await?).await
+}
+
+/// Fails unless the wrapped token has the decimals of the token. [`verify`] sees only one side, and cannot check that.
+pub(crate) fn check_decimals(settings: Sides<&OnChain>) -> Result<(), VerifyError> {
+    let Sides { foreign, home } = Sides::from_fn(|side| settings[side].token.decimals);
+    if foreign == home {
+        return Ok(());
+    }
+    Err(VerifyError::Wrong(format!(
+        "the token has {foreign} decimals, and the wrapped token {home}"
+    )))
+}
+
+/// Fails unless contracts see the chain's own block numbers: `seen` is `block.number` in a call at the block `height`.
+///
+/// Agents decide whether a transfer is final by the number that the hook has recorded. Some rollups, such as Arbitrum, give
+/// contracts the number of their parent chain instead.
+pub(crate) fn check_block_number(height: u64, seen: u64) -> Result<(), VerifyError> {
+    if seen.checked_sub(height).is_some_and(|ahead| ahead <= 1) {
+        return Ok(());
+    }
+    Err(VerifyError::Wrong(format!(
+        "contracts see the block number {seen} in block {height}, so it is not known when a transfer is final"
+    )))
 }
 
 struct Reader<'a> {
@@ -71,7 +111,17 @@ struct Reader<'a> {
     block: Block,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    fn new(client: &'a Client, deployment: &'a Deployment, side: Side, block: Block) -> Self {
+        Self {
+            client,
+            deployment,
+            side,
+            own: &deployment.sides[side],
+            block,
+        }
+    }
+
     async fn get<C: SolCall>(&self, contract: Address, function: C) -> Result<C::Return, VerifyError> {
         Ok(self.client.call(contract, &function, self.block).await?)
     }
@@ -137,13 +187,13 @@ impl Reader<'_> {
     }
 
     /// Verifies the configuration that the Safe's owners could have changed by hand: the contracts' owners, hooks,
-    /// security module, fees, remote routers and rebalancers.
+    /// security module, fees and remote routers.
     async fn wiring(&self) -> Result<(), VerifyError> {
         let own = self.own;
         let peer = &self.deployment.sides[self.side.other()];
         let nobody = Address::ZERO;
         let owner = Ownable::ownerCall.abi_encode();
-        let links = [
+        let mut links = vec![
             ("the router's owner", own.router, owner.clone(), own.safe),
             ("the mailbox's owner", own.mailbox, owner.clone(), own.safe),
             ("the security module's owner", own.multisig, owner, own.safe),
@@ -161,18 +211,6 @@ impl Reader<'_> {
             ),
             ("the router's hook", own.router, Router::hookCall.abi_encode(), nobody),
             (
-                "the router's recipient of fees",
-                own.router,
-                Router::feeRecipientCall.abi_encode(),
-                nobody,
-            ),
-            (
-                "the router's hook for fees",
-                own.router,
-                Router::feeHookCall.abi_encode(),
-                nobody,
-            ),
-            (
                 "the mailbox's required hook",
                 own.mailbox,
                 Mailbox::requiredHookCall.abi_encode(),
@@ -185,6 +223,12 @@ impl Reader<'_> {
                 own.hook,
             ),
         ];
+        if self.side == Side::Home {
+            let recipient = WrappedToken::feeRecipientCall.abi_encode();
+            let fee_hook = WrappedToken::feeHookCall.abi_encode();
+            links.push(("the router's recipient of fees", own.router, recipient, own.hook));
+            links.push(("the router's hook for fees", own.router, fee_hook, nobody));
+        }
         for (name, to, data, expected) in links {
             let params = json!([{"to": to, "data": Bytes::from(data)}, self.block]);
             let found = self.client.request("eth_call", params).await?;
@@ -197,12 +241,18 @@ impl Reader<'_> {
         self.require(
             domains == [peer.domain] && router == peer.router.into_word(),
             "the router accepts messages of others than the second side's router",
-        )?;
-        if self.side == Side::Foreign {
-            let movers = self.get(own.router, Lock::allowedRebalancersCall).await?;
-            self.require(movers.is_empty(), "the lock lets a rebalancer move its tokens")?;
+        )
+    }
+
+    /// Verifies that no single account can freeze a contract on a group, and that none is frozen or restricted.
+    async fn managers(&self) -> Result<(), VerifyError> {
+        if group::governance(self.client, self.block).await?.is_none() {
+            return Ok(());
         }
-        Ok(())
+        match group::restriction(self.client, self.own, self.block).await? {
+            Some(fault) => self.require(false, fault),
+            None => Ok(()),
+        }
     }
 
     /// Verifies that the Safe uses the expected implementation and has no module, guard or fallback handler. A module
@@ -234,22 +284,36 @@ impl Reader<'_> {
         self.require(modules.is_empty(), "the Safe has a module")
     }
 
+    /// Checks that the deployer has not chosen other decimals than the token's, with which every amount would be misread.
+    async fn decimals(&self, charter: &Charter) -> Result<(), VerifyError> {
+        let found = self
+            .get(self.deployment.token_on(self.side), Erc20::decimalsCall)
+            .await?;
+        self.require(
+            found == charter.decimals,
+            format_args!(
+                "the token has {found} decimals, and the bridge was deployed for {}",
+                charter.decimals
+            ),
+        )
+    }
+
     async fn settings(&self, charter: Charter) -> Result<OnChain, VerifyError> {
         let Contracts { safe, hook, .. } = *self.own;
         let set = Multisig::validatorsAndThresholdCall::default();
         let set = self.get(self.own.multisig, set).await?;
         let list = self.get(hook, Hook::allowListCall).await?;
-        let on_chain = OnChain {
+        Ok(OnChain {
             validators: set.validators,
             threshold: set.threshold,
-            owners: self.get(safe, Safe::getOwnersCall).await?,
-            owners_threshold: self.get(safe, Safe::getThresholdCall).await?.saturating_to(),
-            safe_nonce: self.get(safe, Safe::nonceCall).await?.saturating_to(),
+            safe: SafeState::read(self.client, safe, self.block).await?,
             limits: self.get(hook, Hook::limitsCall).await?.into(),
+            fee: self.get(hook, Hook::feeCall).await?.into(),
             restricted: list.restricted,
             listed: list.accounts.into_iter().collect(),
             paused: self.get(hook, Hook::pausedCall).await?,
-            epoch: self.get(hook, Hook::eraCall).await?,
+            epoch: self.get(hook, Hook::epochCall).await?,
+            epoch_began: self.get(hook, Hook::epochBeganCall).await?,
             founding: Founding {
                 threshold: charter.threshold,
                 accounts: charter.validators.into_iter().collect(),
@@ -260,19 +324,6 @@ impl Reader<'_> {
                 symbol: charter.symbol,
                 decimals: charter.decimals,
             },
-            first_block: self
-                .get(self.own.mailbox, Mailbox::deployedBlockCall)
-                .await?
-                .saturating_to(),
-        };
-        // Hyperlane's module counts a validator as often as it is listed.
-        let distinct: std::collections::BTreeSet<_> = on_chain.validators.iter().collect();
-        self.require(
-            distinct.len() == on_chain.validators.len(),
-            "a validator is listed twice",
-        )?;
-        let lowest = on_chain.threshold.min(on_chain.owners_threshold);
-        self.require(lowest >= 2, "a single key reaches the threshold")?;
-        Ok(on_chain)
+        })
     }
 }

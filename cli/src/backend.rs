@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::name::{AgencyName, AgentName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_types::Genesis;
 use althing_types::genesis::Cryptography;
@@ -126,6 +126,9 @@ pub trait Backend: Send + Sync {
 
     /// Reads the private key with which `agency` signs governance votes. The agency's keys must be in this namespace.
     fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
+
+    /// Reads the private key of a bridge's agent in this namespace. Its account is an owner of the bridge's Safes.
+    fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey>;
 
     /// Reads one entry of a Secret that a user has provided.
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String>;

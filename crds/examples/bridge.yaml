@@ -9,7 +9,9 @@ spec:
     endpointsSecretName: ethereum
   group: group-1
   limits:
+    daily: "10000000000000"
     maximum: "1000000000000"
+    minimum: "1000000000"
   signers:
   - agency: agency-a
   - account: "0x5c1f0e7b3a9d4c62f8e0b7a1d3c5e9f2a4b6d8c0"

@@ -188,24 +188,24 @@ spec:
                 - message: endpointsSecretName needs chainId, against which every endpoint is checked
                   rule: has(self.group) || has(self.chainId)
               group:
-                description: The name of the Group in this namespace that has the wrapped token.
+                description: |-
+                  The name of the Group in this namespace that has the wrapped token. No agency may be able to fork it or to decide
+                  its votes alone, which takes PBFT or Aura and at least four agencies.
                 maxLength: 40
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               limits:
-                description: |-
-                  Limits on transferred amounts, each in the token's smallest unit as a quoted decimal number. If unset, any
-                  amount is accepted.
-                nullable: true
+                description: >-
+                  Limits on transferred amounts, each in the token's smallest unit as a quoted
+                  decimal number.
                 properties:
                   daily:
                     description: |-
                       The largest total amount that may be sent, and that may be delivered, per day in each direction, in the token's
-                      smallest unit.
+                      smallest unit. It bounds the loss from false signatures.
                     maxLength: 38
                     minLength: 1
-                    nullable: true
                     pattern: ^[1-9][0-9]{0,37}$
                     type: string
                   maximum:
@@ -223,10 +223,21 @@ spec:
                       of the bridge agents (relayers).
                     maxLength: 38
                     minLength: 1
-                    nullable: true
                     pattern: ^[1-9][0-9]{0,37}$
                     type: string
+                required:
+                - daily
+                - minimum
                 type: object
+              paidDeliveriesPerDay:
+                description: |-
+                  The number of deliveries a day for which each agent of this namespace pays gas. Further transfers are still signed,
+                  and anybody can deliver them. Defaults to 200.
+                format: int32
+                maximum: 1000000.0
+                minimum: 0.0
+                nullable: true
+                type: integer
               paused:
                 description: |-
                   Pauses the bridge, so that both chains refuse new transfers. It takes effect when `threshold` signers have set
@@ -304,9 +315,35 @@ spec:
                 required:
                 - address
                 type: object
+              withdrawalFee:
+                description: >-
+                  The price of a withdrawal, which its sender pays in wrapped tokens on top of
+                  the amount. Defaults to 0.1%.
+                nullable: true
+                properties:
+                  basisPoints:
+                    description: |-
+                      The part that grows with the amount, in hundredths of a percent. It cannot be 0, because a holder could then use up
+                      the daily limit at no cost. Defaults to 10.
+                    format: int32
+                    maximum: 1000.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  flat:
+                    description: |-
+                      The part that every withdrawal pays, in the token's smallest unit as a quoted decimal number. Choose about the price
+                      of the gas for a delivery. Defaults to none.
+                    maxLength: 38
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[1-9][0-9]{0,37}$
+                    type: string
+                type: object
             required:
             - foreign
             - group
+            - limits
             - signers
             - threshold
             - token

@@ -186,10 +186,13 @@ pub fn bridge() -> Bridge {
             signer("agency-b", Some("0x5c1f0e7b3a9d4c62f8e0b7a1d3c5e9f2a4b6d8c0")),
         ],
         threshold: 2,
-        limits: Some(BridgeLimits {
+        limits: BridgeLimits {
+            minimum: "1000000000".into(),
             maximum: Some("1000000000000".into()),
-            ..BridgeLimits::default()
-        }),
+            daily: "10000000000000".into(),
+        },
+        withdrawal_fee: None,
+        paid_deliveries_per_day: None,
         allow_list: None,
         paused: false,
         contracts: None,

@@ -17,9 +17,30 @@ use tempfile::TempDir;
 use crate::{Consortium, Manifests, run};
 
 const COMMAND: Duration = Duration::from_secs(120);
+const API: &str = "---\napiVersion: althing.dev/v1alpha1";
 const FOREIGN_CHAIN_ID: u64 = 31_337;
 
-/// The Bridge `test` on `group-1`, with threshold 2. `node-0` of `agency-a` and `node-1` of `agency-b` seal, and both agencies sign.
+/// The limits of a Bridge whose case does not depend on them, as a line of its spec.
+pub const WIDE_LIMITS: &str = "  limits: {minimum: \"1\", daily: \"1000000000000000\"}\n";
+
+/// Gives each node of `manifests`, which are those of `Manifests::uniform(4, 1)`, an agency of its own with one seat. The
+/// group is then safe for a bridge.
+pub fn with_four_agencies(manifests: &str) -> String {
+    let mut text = manifests.to_owned();
+    let mut seats = "{agency: agency-a}".to_owned();
+    for (node, letter) in (1..).zip(['b', 'c', 'd']) {
+        let own = format!("{{name: node-{node}}}\nspec: {{agency: agency-");
+        text = text.replace(&format!("{own}a"), &format!("{own}{letter}"));
+        let _ = write!(seats, ", {{agency: agency-{letter}}}");
+        let _ = write!(
+            text,
+            "{API}\nkind: Agency\nmetadata: {{name: agency-{letter}}}\nspec: {{consortium: trade, approval: Manifest}}\n"
+        );
+    }
+    text.replace("{agency: agency-a, weight: 1}", &seats)
+}
+
+/// The Bridge `test` on `group-1`, which has a sealer of each of four agencies. `agency-a` and `agency-b` must both sign.
 #[derive(Debug)]
 pub struct Bridged {
     pub consortium: Consortium,
@@ -34,7 +55,8 @@ pub struct Bridged {
 }
 
 impl Bridged {
-    /// `fields` are further lines of the Bridge's spec, each indented by two spaces. Anvil's blocks are final at once.
+    /// `fields` are further lines of the Bridge's spec, each indented by two spaces, and must have `limits`.
+    /// Anvil's blocks are final at once.
     pub async fn start(fields: &str) -> anyhow::Result<Self> {
         let anvil = Anvil::start(FOREIGN_CHAIN_ID, &[])?;
         let user = key("user")?;
@@ -46,17 +68,12 @@ impl Bridged {
         let file = folder.path().join("all.yaml");
         let key_file = folder.path().join("user.key");
         std::fs::write(&key_file, keccak256("user").to_string())?;
-        let own = "{name: node-1}\nspec: {agency: agency-";
-        let mut text = Manifests::uniform(2, 1)
-            .render()
-            .replace(&format!("{own}a"), &format!("{own}b"));
-        let api = "---\napiVersion: althing.dev/v1alpha1";
+        let mut text = with_four_agencies(&Manifests::uniform(4, 1).render());
         let url = &anvil.url;
         write!(
             text,
-            "{api}\nkind: Agency\nmetadata: {{name: agency-b}}\nspec: {{consortium: trade, approval: Manifest}}\n\
-             ---\napiVersion: v1\nkind: Secret\nmetadata: {{name: anvil}}\nstringData: {{urls: \"{url}\"}}\n\
-             {api}\nkind: Bridge\nmetadata: {{name: test}}\nspec:\n  group: group-1\n  token: {{address: \"{token}\"}}\n  \
+            "---\napiVersion: v1\nkind: Secret\nmetadata: {{name: anvil}}\nstringData: {{urls: \"{url}\"}}\n\
+             {API}\nkind: Bridge\nmetadata: {{name: test}}\nspec:\n  group: group-1\n  token: {{address: \"{token}\"}}\n  \
              foreign: {{chainId: {FOREIGN_CHAIN_ID}, endpointsSecretName: anvil, finality: {{depth: 0}}}}\n  \
              signers: [{{agency: agency-a}}, {{agency: agency-b}}]\n  threshold: 2\n{fields}"
         )?;

@@ -117,6 +117,14 @@ impl NamespaceManifests {
         always.into_iter().chain(self.listener(node))
     }
 
+    /// Returns the names of the deployed Bridges that use the Group `group` on either side.
+    pub fn bridges_on(&self, group: &str) -> Vec<String> {
+        let deployed = self.bridges.iter().filter(|(_, it)| it.spec.contracts.is_some());
+        let using =
+            deployed.filter(|(_, it)| it.spec.group == group || it.spec.foreign.group.as_deref() == Some(group));
+        using.map(|(name, _)| name.to_string()).collect()
+    }
+
     /// Lists the names of a bridge's agents (relayers): one for each local agency in its `spec.signers`.
     pub fn agents_of(&self, bridge: &BridgeName) -> impl Iterator<Item = AgentName> {
         let signers = self.bridges.get(bridge).into_iter().flat_map(|it| &it.spec.signers);

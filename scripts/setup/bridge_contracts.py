@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes the bridge's contracts and their licences from npm's archives: scripts/setup/bridge_contracts.py HYPERLANE.tgz SAFE.tgz FOLDER.
+"""Takes the bridge's contracts and their licences from npm's archives: scripts/setup/bridge_contracts.py HYPERLANE.tgz LOCK.tgz SAFE.tgz FOLDER.
 
 Each contract becomes NAME.hex, its creation code. bridge/src/artifacts.rs has the hashes.
 """
@@ -10,12 +10,14 @@ import sys
 import tarfile
 from pathlib import Path
 
-HYPERLANE = ["Mailbox", "StorageMessageIdMultisigIsm", "HypERC20", "HypERC20Collateral"]
+HYPERLANE = ["Mailbox", "StorageMessageIdMultisigIsm", "HypERC20"]
+# The lock comes from an earlier release, because in later ones it is also a vault whose entries pass no hook.
+LOCK = ["HypERC20Collateral"]
 SAFE = ["Safe.sol/Safe", "proxies/SafeProxy.sol/SafeProxy", "libraries/MultiSendCallOnly.sol/MultiSendCallOnly"]
 NOTICE = """The files NAME.hex are compiled contracts, unchanged from these npm packages. `althing bridge deploy` puts them on a chain.
 
-Mailbox, StorageMessageIdMultisigIsm, HypERC20, HypERC20Collateral:
-  @hyperlane-xyz/core 12.1.0, Apache-2.0 (LICENSE-hyperlane), https://github.com/hyperlane-xyz/hyperlane-monorepo
+Mailbox, StorageMessageIdMultisigIsm and HypERC20 from release 12.1.0, and HypERC20Collateral from release 7.1.2:
+  @hyperlane-xyz/core, Apache-2.0 (LICENSE-hyperlane), https://github.com/hyperlane-xyz/hyperlane-monorepo
   They contain parts of OpenZeppelin Contracts 4.9.3, MIT (LICENSE-openzeppelin).
 
 Safe, SafeProxy, MultiSendCallOnly:
@@ -32,14 +34,15 @@ def members(archive):
                 yield member.name.removeprefix("package/"), lambda: tar.extractfile(member).read().decode()
 
 
-def main(hyperlane, safe, folder):
+def main(hyperlane, lock, safe, folder):
     files = {"NOTICE": NOTICE, "LICENSE-hyperlane": (Path(__file__).resolve().parents[2] / "LICENSE").read_text()}
-    for name, read in members(hyperlane):
-        factory = re.fullmatch(r"dist/typechain/factories/contracts/(?:.*/)?(\w+)__factory\.js", name)
-        if factory and factory[1] in HYPERLANE:
-            files[f"{factory[1]}.hex"] = re.search(r'_bytecode = "0x(\w+)"', read())[1]
-        elif name == "dependencies/@openzeppelin-contracts-4.9.3/LICENSE":
-            files["LICENSE-openzeppelin"] = read()
+    for archive, wanted in [(hyperlane, HYPERLANE), (lock, LOCK)]:
+        for name, read in members(archive):
+            factory = re.fullmatch(r"dist/typechain/factories/contracts/(?:.*/)?(\w+)__factory\.js", name)
+            if factory and factory[1] in wanted:
+                files[f"{factory[1]}.hex"] = re.search(r'_bytecode = "0x(\w+)"', read())[1]
+            elif name == "dependencies/@openzeppelin-contracts-4.9.3/LICENSE":
+                files["LICENSE-openzeppelin"] = read()
     for name, read in members(safe):
         if name in [f"build/artifacts/contracts/{it}.json" for it in SAFE]:
             files[f"{Path(name).stem}.hex"] = json.loads(read())["bytecode"].removeprefix("0x")

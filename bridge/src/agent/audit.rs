@@ -3,6 +3,7 @@
 //! The agent stops if the locked tokens do not cover the wrapped tokens and the pending transfers (a deficit), or if
 //! there is evidence that a chain has lost final blocks. After such a loss the agencies must reconcile the chains and
 //! begin a new epoch, which invalidates all earlier signatures of transfers (spec/bridge.md 3 and 5, ADR 0086).
+//! It also stops while one agency can fork a group of the bridge, or decides its votes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +11,10 @@ use alloy_primitives::{Address, B256, U256};
 use althing_bridge_types::{Cause, Config, Problem, Side, Sides, Sums};
 
 use super::history::View;
-use super::reading::BlockId;
+use super::reading::{Arrival, BlockId};
 use super::signature_pool::{SignaturePool, Subject};
+use crate::settings::accounts;
+use crate::verify::check_decimals;
 
 /// The maximum number of transfers that a problem's message lists individually.
 const NAMED_MAX: usize = 3;
@@ -37,6 +40,8 @@ pub(super) struct Verdict {
     /// The chain, if any, whose Safe multi-signature wallet should now advance the bridge to the epoch in this agency's
     /// configuration. A new epoch invalidates all earlier signatures of transfers.
     pub epoch_due: Option<Side>,
+    /// The groups whose present sealers have not certified a block yet. Transfers wait until they have.
+    pub unconfirmed: Vec<Side>,
 }
 
 /// Evidence that a chain has lost final blocks. Each entry is the bridge epoch (the period in which transfer signatures
@@ -71,7 +76,9 @@ impl Audit {
         } else {
             (declared == epochs.home && declared > epochs.foreign && declared >= needed).then_some(Side::Foreign)
         };
-        let is_final = |side: Side| view.histories[side].epoch_began() <= Some(view.histories[side].final_height());
+        let is_final = |side: Side| {
+            epochs[side] == 0 || view.snapshots[side].settings.epoch_began <= view.histories[side].final_height()
+        };
         let is_changing =
             epochs.home != epochs.foreign || declared > epochs.home || !Side::BOTH.into_iter().all(is_final);
         if !signs.is_empty() || is_changing {
@@ -88,10 +95,25 @@ impl Audit {
         if !may_lag && !sums.deficit().is_zero() {
             problems.push(deficit(sums));
         }
+        let unsafe_groups = Side::BOTH.map(|side| unsafe_group(view, config, side));
+        let is_unconfirmed = |side: &Side| {
+            let changed = view.snapshots[*side].group.as_ref().and_then(|it| it.sealers_changed);
+            changed.is_some() && changed == view.histories[*side].tip.map(|it| it.number)
+        };
+        // The former sealers have certified that block, and one agency may have been able to fork them.
+        let unconfirmed: Vec<_> = Side::BOTH.into_iter().filter(is_unconfirmed).collect();
+        problems.extend(unconfirmed.iter().map(|side| Problem {
+            cause: Cause::CatchingUp,
+            message: format!("the new sealers of {side} have not made a block yet"),
+            remedy: "wait".to_owned(),
+        }));
+        problems.extend(unsafe_groups.into_iter().flatten());
+        problems.extend(deployed_otherwise(view, config));
         Verdict {
             sums,
             problems,
             epoch_due,
+            unconfirmed,
         }
     }
 
@@ -103,15 +125,18 @@ impl Audit {
             if let Some((block, epoch)) = self.lost[side] {
                 signs.push((epoch, format!("{side} has taken back its final block {}", block.number)));
             }
-            if let Some(block) = view.histories[side].recovery() {
+            let recovered = view.snapshots[side].group.as_ref().and_then(|it| it.recovered);
+            if let Some(block) = recovered.filter(|block| view.is_in_epoch(side, *block)) {
                 signs.push((epochs[side], format!("{side} was recovered in block {block}")));
             }
         }
         // The group begins an epoch first, and nothing is signed in it until the foreign chain has followed.
-        let home = &view.histories.home;
+        let mut arrivals = view.histories.home.arrivals.values();
         if epochs.foreign > epochs.home {
             signs.push((epochs.foreign, "the group has lost the last reconciliation".to_owned()));
-        } else if epochs.foreign < epochs.home && home.delivered.values().any(|block| home.is_in_epoch(*block)) {
+        } else if epochs.foreign < epochs.home
+            && arrivals.any(|it| !it.is_cancelled && view.is_in_epoch(Side::Home, it.block))
+        {
             signs.push((
                 epochs.home,
                 "the foreign chain has lost the last reconciliation".to_owned(),
@@ -127,8 +152,8 @@ impl Audit {
             let known: BTreeSet<B256> = view.histories[origin].open.values().map(|sent| sent.id).collect();
             let destination = &view.histories[origin.other()];
             let mut old = Vec::new();
-            for (id, block) in &destination.delivered {
-                if !known.contains(id) && destination.is_in_epoch(*block) {
+            for Arrival { id, block, .. } in destination.arrivals.values().filter(|it| !it.is_cancelled) {
+                if !known.contains(id) && view.is_in_epoch(origin.other(), *block) {
                     let since_ms = before.get(id).copied().unwrap_or(now_ms);
                     self.unknown.insert(*id, since_ms);
                     old.extend(is_old(since_ms).then(|| format!("{id} in block {block}")));
@@ -209,6 +234,85 @@ fn false_signatures(
         }
     };
     (offences.into_iter().map(problem).collect(), is_own_unknown)
+}
+
+/// Returns a problem if `side` is a group that one agency can fork, or whose votes it decides. That agency could show the
+/// agents different withdrawals of the same tokens.
+fn unsafe_group(view: View<'_>, config: &Config, side: Side) -> Option<Problem> {
+    let known = config.chains[side].owners.as_ref()?;
+    let problem = |message: String, remedy: &str| Problem {
+        cause: Cause::UnsafeGroup,
+        message,
+        remedy: remedy.to_owned(),
+    };
+    let Some(group) = &view.snapshots[side].group else {
+        return Some(problem(
+            format!("the sealers of {side} cannot be read"),
+            "check that its nodes and this agent have the same version",
+        ));
+    };
+    let name = |party: Option<&String>| party.map_or("an unknown party", String::as_str).to_owned();
+    let owners: Vec<_> = group.sealers.iter().map(|id| known.nodes.get(id)).collect();
+    if let Some(party) = owners.iter().find(|party| group.fault_model.can_fork(party, &owners)) {
+        let mut message = format!("{} alone can fork {side}", name(*party));
+        if owners.contains(&None) {
+            message += ", if the sealers without a known agency are its own";
+        }
+        return Some(problem(
+            message,
+            "declare the Node of every sealer, and vote until each agency has less than a third of the sealers; the agents \
+             pause the bridge until then",
+        ));
+    }
+    let seats = group.seats.iter();
+    let seats: Vec<_> = seats
+        .map(|(account, weight)| (known.seats.get(account), u64::from(*weight)))
+        .collect();
+    // Seats without a known agency count for every party.
+    let decides = |party: &Option<&String>| {
+        let own = seats.iter().filter(|(owner, _)| owner.is_none() || owner == party);
+        own.map(|(_, weight)| weight).sum::<u64>() >= group.required_weight
+    };
+    let party = [None]
+        .into_iter()
+        .chain(seats.iter().map(|(owner, _)| *owner))
+        .find(decides)?;
+    Some(problem(
+        format!("{} alone can decide a vote on {side}", name(party)),
+        "declare the Agency of every seat, and change the weights or the threshold until no agency decides alone; the agents \
+         pause the bridge until then",
+    ))
+}
+
+/// Returns a problem if the deployer has chosen terms that the verification of one side cannot refuse.
+///
+/// A higher threshold or fewer signers cannot steal, but would give the deployer a veto over withdrawals. Later, such a
+/// difference is an ordinary change that is under way, so it only holds back the first deposit, and only if the agency has
+/// not accepted the first signers by name.
+fn deployed_otherwise(view: View<'_>, config: &Config) -> Option<Problem> {
+    let settings = Sides::from_fn(|side| &view.snapshots[side].settings);
+    let declared = (&accounts(&config.settings), config.settings.threshold);
+    let differs = |side: &Side| (&settings[*side].validators, settings[*side].threshold) != declared;
+    let is_unused = view.snapshots.home.held.is_zero() && view.histories.home.end().sent == 0;
+    let (message, remedy) = if let Err(error) = check_decimals(settings) {
+        (error.to_string(), "deploy the bridge again")
+    } else {
+        let side = Side::BOTH
+            .into_iter()
+            .find(differs)
+            .filter(|_| is_unused && config.founding.is_none())?;
+        (
+            format!(
+                "the contracts on {side} are unused, and have other signers or another threshold than the manifest"
+            ),
+            "wait until their present signers have declared the same, or deploy the bridge again",
+        )
+    };
+    Some(Problem {
+        cause: Cause::WrongContracts,
+        message,
+        remedy: remedy.to_owned(),
+    })
 }
 
 fn unreconciled(signs: &Signs, sums: Sums, declared: u64, needed: u64) -> Problem {

@@ -4,27 +4,36 @@
 //! Safe transactions to sign, and which of them it is this agent's turn to submit. The result is a list of calls for
 //! each chain and a status report.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_primitives::{Address, B256};
-use althing_bridge_types::{Change, Config, Side, Sides, Status};
+use althing_bridge_types::{Cause, Change, Config, Settings, Side, Sides, Status};
 
 use super::audit::Audit;
+use super::budget::{self, Budget};
 use super::history::{self, History, View};
-use super::outbox::{Job, Outbox, Purpose};
-use super::reading::Sent;
+use super::outbox::{Failure, Job, Outbox, Purpose};
+use super::reading::{Arrival, Sent};
 use super::report::Report;
 use super::signature_pool::{self, SignaturePool};
 use crate::abi::{Call, Hook};
-use crate::change::{SafeTransaction, next_change};
+use crate::change::{SettingsChange, next_change};
 use crate::deployment::Deployment;
 use crate::key::{Key, Signature, Unsigned};
 
-/// The maximum delay before a failed contract call is retried, in milliseconds.
+/// The maximum delay before a contract call is retried after its first failure, in milliseconds.
 const RETRY_MS_MAX: u64 = 30_000;
+/// How often that delay doubles for transactions that fail in a block. It then is about a day and a half.
+const DOUBLINGS_MAX: u32 = 12;
+/// How many transfers whose simulation has failed keep their place in the queue. They are those that have waited longest.
+const RETRIES_IN_PLACE: usize = 4;
 
 /// The maximum number of signatures published in one transaction. That many cost about a million gas.
 const ENTRIES_MAX: usize = 200;
+/// The maximum number of signatures in pending transactions. A node returns 10,000 events of one block, and the other agents
+/// ignore a signer that has more there.
+const PENDING_ENTRIES_MAX: usize = 2000;
 
 /// The bridge agent's state machine: its knowledge of both chains, the published signatures and its pending
 /// transactions.
@@ -36,17 +45,17 @@ pub(super) struct Core {
     pub signature_pool: SignaturePool,
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
+    budgets: Sides<Budget>,
     /// The higher of the bridge epochs in the two chains' contracts, as of the last call of `step`. The epoch is a
     /// counter that is raised to invalidate all earlier signatures of transfers.
     epoch: u64,
     /// The most recent transfers whose dispatch and delivery are both final, newest first, each with its origin chain.
-    settled: VecDeque<(Side, Sent)>,
+    settled: VecDeque<(Side, Sent, Arrival)>,
     /// The time at which each undelivered transfer was first seen to be final, by message id.
     final_ms: BTreeMap<B256, u64>,
     ready_ms: BTreeMap<Purpose, u64>,
-    /// For each action (such as delivering a transfer) that has failed, the time of its last failure in milliseconds,
-    /// and the reason if a simulation gave one.
-    failures: BTreeMap<Purpose, (u64, Option<String>)>,
+    /// The failures of the actions that are still needed.
+    failures: BTreeMap<Purpose, Failure>,
 }
 
 /// The output of one run of the bridge agent's decision logic: the new status and the transactions to send.
@@ -54,7 +63,7 @@ pub(super) struct Core {
 pub(super) struct Step {
     pub status: Status,
     pub longest_wait_ms: u64,
-    /// New contract calls to simulate on each chain. The caller passes each to [`Outbox::submit`] with its gas
+    /// New contract calls to simulate on each chain. The caller passes each to [`Core::submit`] with its gas
     /// estimate, or to [`Core::refuse`] if the simulation fails.
     pub jobs: Sides<Vec<Job>>,
     /// Transactions to broadcast on each chain without simulation: resends, replacements and fillers for nonce gaps.
@@ -70,6 +79,7 @@ impl Core {
             histories: Sides::default(),
             signature_pool: SignaturePool::default(),
             audit: Audit::default(),
+            budgets: Sides::default(),
             epoch: 0,
             settled: VecDeque::new(),
             final_ms: BTreeMap::new(),
@@ -103,8 +113,8 @@ impl Core {
         let Some(view) = View::of(&self.histories) else { return };
         self.signature_pool.follow(view, self.key.address());
         for origin in Side::BOTH {
-            for sent in history::settle(&mut self.histories, origin) {
-                self.settled.push_front((origin, sent));
+            for (sent, arrival) in history::settle(&mut self.histories, origin) {
+                self.settled.push_front((origin, sent, arrival));
                 self.settled.truncate(Status::TRANSFERS_MAX);
             }
         }
@@ -113,8 +123,37 @@ impl Core {
     /// Records that the simulation of `job` has failed. The job is retried after `Timing::turn_ms` or [`RETRY_MS_MAX`],
     /// whichever is shorter.
     pub(super) fn refuse(&mut self, job: &Job, reason: &str, now_ms: u64) {
-        let failure = |purpose: &Purpose| (*purpose, (now_ms, Some(reason.to_owned())));
-        self.failures.extend(job.purposes.iter().map(failure));
+        for purpose in &job.purposes {
+            let failure = self.failures.entry(*purpose).or_default();
+            failure.at_ms = now_ms;
+            failure.reason = Some(reason.to_owned());
+        }
+    }
+
+    /// Turns a job whose simulation needs `gas` into a pending transaction. Returns `None` if that costs too much.
+    pub(super) fn submit(&mut self, config: &Config, side: Side, job: Job, gas: u64, now_ms: u64) -> Option<Unsigned> {
+        let costs_gas = self.outboxes[side].costs_gas();
+        let gas_max = budget::gas_max(&job.purposes);
+        if costs_gas && gas > gas_max {
+            let reason = format!("it would need {gas} gas, and an agent pays for at most {gas_max}");
+            self.refuse(&job, &reason, now_ms);
+            return None;
+        }
+        let is_delivery = matches!(job.purposes[..], [Purpose::Deliver(_)]);
+        let transaction = self.outboxes[side].submit(job, gas, now_ms)?;
+        if costs_gas && is_delivery {
+            self.budgets[side].spend(config.paid_deliveries_per_day, now_ms);
+        }
+        Some(transaction)
+    }
+
+    /// Returns how many more deliveries the budget allows on `side`.
+    fn deliveries_left(&self, config: &Config, side: Side, now_ms: u64) -> usize {
+        if self.outboxes[side].costs_gas() {
+            self.budgets[side].available(config.paid_deliveries_per_day, now_ms)
+        } else {
+            usize::MAX
+        }
     }
 
     /// Runs the safety checks and decides what to sign and send. Returns `None` until both chains have been read.
@@ -132,26 +171,49 @@ impl Core {
             // If an action is still needed after its nonce was used, its transaction has failed. Publishing signatures
             // costs nothing, so it is retried without a delay.
             let used = self.outboxes[side].advance(snapshot.nonce, snapshot.balance);
-            let paid = used.into_iter().filter(|it| !matches!(it, Purpose::Publish(_)));
-            self.failures.extend(paid.map(|purpose| (purpose, (now_ms, None))));
+            for purpose in used.into_iter().filter(|it| !matches!(it, Purpose::Publish(_))) {
+                let failure = self.failures.entry(purpose).or_default();
+                *failure = Failure {
+                    at_ms: now_ms,
+                    reason: None,
+                    paid: failure.paid + u32::from(self.outboxes[side].costs_gas()),
+                };
+            }
         }
 
+        let carried: BTreeSet<_> = Side::BOTH.iter().flat_map(|it| self.outboxes[*it].carried()).collect();
+        let pending_entries = carried.iter().filter(|it| matches!(it, Purpose::Publish(_))).count();
         let mut plan = Plan {
             core: self,
             view,
             now_ms,
             turn_ms: config.timing.turn_ms.max(1),
-            carried: Side::BOTH.iter().flat_map(|it| self.outboxes[*it].carried()).collect(),
+            carried,
+            entries_max: PENDING_ENTRIES_MAX.saturating_sub(pending_entries),
             wanted: BTreeSet::new(),
             ready_ms: BTreeMap::new(),
             entries: Vec::new(),
             jobs: Sides::default(),
         };
-        let changes = Side::BOTH.map(|side| plan.change(side, config, verdict.epoch_due));
+        let is_unsafe = verdict.problems.iter().any(|it| it.cause == Cause::UnsafeGroup);
+        let desired = Settings {
+            paused: config.settings.paused || is_unsafe,
+            ..config.settings.clone()
+        };
+        let changes = Side::BOTH.map(|side| {
+            let epoch = (verdict.epoch_due == Some(side)).then_some(config.reconciled);
+            plan.change(side, &desired, epoch)
+        });
+        let deliveries_left = Sides::from_fn(|side| self.deliveries_left(config, side, now_ms));
         if !verdict.problems.iter().any(|problem| problem.cause.stops()) {
-            Side::BOTH.into_iter().for_each(|origin| plan.transfers(origin));
+            for origin in Side::BOTH {
+                plan.transfers(origin, deliveries_left[origin.other()]);
+            }
         }
         plan.publish();
+        for side in &verdict.unconfirmed {
+            plan.cause_block(*side);
+        }
         let wanted = plan.wanted;
         let jobs = plan.jobs;
         let turn_ms = plan.turn_ms;
@@ -171,6 +233,7 @@ impl Core {
             outboxes: &self.outboxes,
             failures: &self.failures,
             settled: &self.settled,
+            deliveries_left,
             now_ms,
         };
         Some(Step {
@@ -195,6 +258,8 @@ struct Plan<'a> {
     wanted: BTreeSet<Purpose>,
     ready_ms: BTreeMap<Purpose, u64>,
     entries: Vec<Hook::Entry>,
+    /// The number of signatures that this step may make.
+    entries_max: usize,
     jobs: Sides<Vec<Job>>,
 }
 
@@ -203,10 +268,13 @@ impl Plan<'_> {
     /// sent for it: none is pending, and none has failed recently.
     fn want(&mut self, purpose: Purpose) -> bool {
         self.wanted.insert(purpose);
-        let failure = self.core.failures.get(&purpose);
-        // An endpoint can fail a simulation by chance, which must not delay a transfer for a whole long turn.
-        let pause_ms = self.turn_ms.min(RETRY_MS_MAX);
-        !self.carried.contains(&purpose) && failure.is_none_or(|it| self.now_ms.saturating_sub(it.0) >= pause_ms)
+        // An endpoint can fail a simulation by chance, which must not delay a transfer for a whole long turn. A recipient that
+        // passes simulations and fails in blocks must not use up the agent's coins, so the pause doubles each time.
+        let is_due = |failure: &Failure| {
+            let pause_ms = self.turn_ms.min(RETRY_MS_MAX) << failure.paid.saturating_sub(1).min(DOUBLINGS_MAX);
+            self.now_ms.saturating_sub(failure.at_ms) >= pause_ms
+        };
+        !self.carried.contains(&purpose) && self.core.failures.get(&purpose).is_none_or(is_due)
     }
 
     /// Signs `digest` and queues the signature for publication, unless `signed` already contains this bridge agent's
@@ -214,14 +282,15 @@ impl Plan<'_> {
     fn sign(&mut self, signed: &[(Address, Signature)], entry: (u8, u32, B256), digest: impl FnOnce() -> B256) {
         let (kind, nonce, subject) = entry;
         let key = &self.core.key;
-        if signed.iter().all(|it| it.0 != key.address()) && self.want(Purpose::Publish(subject)) {
+        let is_missing = signed.iter().all(|it| it.0 != key.address());
+        if is_missing && self.want(Purpose::Publish(subject)) && self.entries.len() < self.entries_max {
             let epoch = self.view.epochs().home;
             let Signature { r, s, v } = key.sign(digest());
             self.entries.push(Hook::Entry {
                 subject,
                 kind,
                 nonce,
-                era: epoch,
+                epoch,
                 r,
                 s,
                 v,
@@ -257,41 +326,42 @@ impl Plan<'_> {
         self.jobs[side].extend(call.map(|call| Job { purposes, call }));
     }
 
-    fn change(&mut self, side: Side, config: &Config, epoch_due: Option<Side>) -> Option<Change> {
+    /// Signs the next Safe transaction for `side`, and executes it in turn. It begins the epoch `new_epoch` if that is given,
+    /// and otherwise applies the `desired` settings.
+    fn change(&mut self, side: Side, desired: &Settings, new_epoch: Option<u64>) -> Option<Change> {
         let core = self.core;
         let settings = &self.view.snapshots[side].settings;
+        let safe = &settings.safe;
         let contracts = &core.deployment.sides[side];
-        let transaction = if epoch_due == Some(side) {
-            let epoch = config.reconciled;
-            let call = Call::new(contracts.hook, &Hook::setEraCall { era: epoch });
-            SafeTransaction::new(contracts, settings.safe_nonce, &[call], format!("begin epoch {epoch}"))
+        let SettingsChange {
+            transaction, summary, ..
+        } = if let Some(epoch) = new_epoch {
+            let call = Call::new(contracts.hook, &Hook::beginEpochCall { epoch });
+            SettingsChange::new(contracts, safe.nonce, vec![call], format!("begin epoch {epoch}"))
         } else {
-            next_change(&core.deployment, side, settings, &config.settings).ok()??
+            next_change(&core.deployment, side, settings, desired).ok()??
         };
         let hash = transaction.hash;
-        let needed = settings.owners_threshold;
-        let signed = core.signature_pool.approvals(hash, &settings.owners);
-        if settings.owners.contains(&core.key.address()) {
-            self.sign(
-                &signed,
-                (signature_pool::CHANGE, settings.safe_nonce as u32, hash),
-                || hash,
-            );
+        let needed = safe.threshold;
+        let signed = core.signature_pool.approvals(hash, &safe.owners);
+        if safe.owners.contains(&core.key.address()) {
+            self.sign(&signed, (signature_pool::CHANGE, safe.nonce as u32, hash), || hash);
             let purpose = Purpose::Execute(hash);
-            if self.has_turn(purpose, &signed, needed, settings.safe_nonce) && self.has_room(side) {
-                let call = transaction.execution(settings, &signed.iter().copied().collect());
+            if self.has_turn(purpose, &signed, needed, safe.nonce) && self.has_room(side) {
+                let call = transaction.execution(safe, &signed.iter().copied().collect());
                 self.push(side, purpose, call);
             }
         }
         Some(Change {
             side,
-            summary: transaction.summary,
+            summary,
             signers: signed.iter().map(|it| it.0).collect(),
             needed,
         })
     }
 
-    fn transfers(&mut self, origin: Side) {
+    /// Signs the final transfers from `origin`, and delivers at most `deliveries_left` of them.
+    fn transfers(&mut self, origin: Side, mut deliveries_left: usize) {
         let core = self.core;
         let view = self.view;
         let side = origin.other();
@@ -303,7 +373,22 @@ impl Plan<'_> {
         // Each delivery is simulated alone, so several could pass that together exceed the daily limit, and be paid for in vain.
         let mut left = view.snapshots[side].left;
         let mut is_first = true;
-        for sent in view.under_way(origin).filter(|sent| view.is_final(origin, sent)) {
+        // The largest transfers come first, so that dust keeps none waiting. Failed ones come last for the same reason, except
+        // a few that have cost nothing: one refusal by an endpoint must not put a transfer behind all dust.
+        let mut queue: Vec<_> = view
+            .under_way(origin)
+            .filter(|sent| view.is_final(origin, sent))
+            .collect();
+        let failure = |sent: &Sent| core.failures.get(&Purpose::Deliver(sent.id));
+        let unpaid = |sent: &&Sent| failure(sent).filter(|it| it.paid == 0).map(|it| (it.at_ms, sent.id));
+        let unpaid: BTreeSet<_> = queue.iter().filter_map(unpaid).collect();
+        let retried: Vec<_> = unpaid.into_iter().take(RETRIES_IN_PLACE).map(|(_, id)| id).collect();
+        queue.sort_by_cached_key(|sent| {
+            let failed_ms = failure(sent).filter(|_| !retried.contains(&sent.id)).map(|it| it.at_ms);
+            let is_pending = self.carried.contains(&Purpose::Deliver(sent.id));
+            (!is_pending, failed_ms, Reverse(sent.message.amount))
+        });
+        for sent in queue {
             let message = &sent.message;
             let purpose = Purpose::Deliver(sent.id);
             let signed = core.signature_pool.signatures(origin, sent, &settings.validators);
@@ -312,15 +397,26 @@ impl Plan<'_> {
             let is_due = !settings.paused
                 && self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
                 && self.has_room(side)
+                && deliveries_left > 0
                 && (is_first || message.amount <= left);
             if is_due {
                 let call = deployment.delivery(origin, message, settings, &signed.into_iter().collect());
                 self.push(side, purpose, call);
+                deliveries_left -= 1;
             }
             if is_due || self.carried.contains(&purpose) {
                 left = left.saturating_sub(message.amount);
                 is_first = false;
             }
+        }
+    }
+
+    /// Sends a call without effect, because an idle group makes no block by itself.
+    fn cause_block(&mut self, side: Side) {
+        let purpose = Purpose::Publish(B256::with_last_byte(side as u8));
+        if self.want(purpose) && self.has_room(side) {
+            let call = Call::new(self.core.deployment.sides[side].hook, &Hook::publishCall::default());
+            self.push(side, purpose, Some(call));
         }
     }
 

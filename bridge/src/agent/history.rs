@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use alloy_primitives::B256;
 use althing_bridge_types::{Side, Sides};
 
-use super::reading::{BlockId, Reading, Sent, Snapshot};
+use super::reading::{Arrival, BlockId, Position, Reading, Sent, Snapshot};
 
-/// The bridge's events and state on one chain, as far as they have been read. Once a transfer's dispatch and delivery
+/// The bridge's transfers and state on one chain, as far as they have been read. Once a transfer's dispatch and delivery
 /// are both final, only its id is kept.
 #[derive(Debug, Default)]
 pub(super) struct History {
@@ -23,54 +23,50 @@ pub(super) struct History {
     ids: Vec<B256>,
     /// The transfers sent from this chain whose dispatch or delivery is not yet final, by nonce.
     pub open: BTreeMap<u32, Sent>,
-    /// The block number of each delivery on this chain, by message id. An entry is removed once dispatch and delivery
-    /// are both final.
-    pub delivered: BTreeMap<B256, u64>,
-    epochs: Vec<(u64, u64)>,
-    recoveries: Vec<u64>,
+    /// The arrivals on this chain, by message id. An entry is removed once its dispatch and its arrival are both final.
+    pub arrivals: BTreeMap<B256, Arrival>,
+    /// The number of arrivals that were read, including the removed ones.
+    arrival_count: u64,
 }
 
-/// The error that the events read from a chain are incomplete: their nonces have a gap, or they do not match the
-/// message count or the epoch number stored in the bridge's contracts.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct EventsMissing;
-
 impl History {
-    /// Adds newly read blocks to the history, replacing all data from block `reading.from` onwards. If events are
-    /// missing, it fails and leaves the history unchanged.
-    pub(super) fn apply(&mut self, reading: Reading) -> Result<(), EventsMissing> {
-        let Reading { from, events, .. } = reading;
-        let replaced = self.open.values().rev().take_while(|sent| sent.block >= from).count();
-        let kept = self.ids.len() - replaced;
-        let is_gapless = (kept..)
-            .zip(&events.sent)
-            .all(|(at, it)| it.message.nonce as usize == at);
-        let mut epochs = self.epochs.iter().filter(|it| it.0 < from).chain(&events.epochs);
-        let counts = (kept + events.sent.len(), epochs.next_back().map_or(0, |it| it.1));
-        let stated = reading
-            .snapshot
-            .as_ref()
-            .map(|it| (it.sent as usize, it.settings.epoch));
-        if !is_gapless || stated.is_some_and(|stated| stated != counts) {
-            return Err(EventsMissing);
+    /// Returns the position after all entries that were read.
+    pub(super) fn end(&self) -> Position {
+        Position {
+            sent: self.ids.len() as u32,
+            arrivals: self.arrival_count,
         }
+    }
 
-        self.ids.truncate(kept);
-        self.open.retain(|_, sent| sent.block < from);
-        self.delivered.retain(|_, block| *block < from);
-        self.epochs.retain(|it| it.0 < from);
-        self.recoveries.retain(|block| *block < from);
-        self.ids.extend(events.sent.iter().map(|sent| sent.id));
-        self.open.extend(events.sent.iter().map(|it| (it.message.nonce, *it)));
-        self.delivered.extend(events.delivered.iter().map(|it| (it.1, it.0)));
-        self.epochs.extend(events.epochs);
-        self.recoveries.extend(events.recoveries);
+    /// Returns the position after the final entries, from which a chain is read again after a reorganisation.
+    pub(super) fn final_end(&self) -> Position {
+        let end = self.end();
+        let height = self.final_height();
+        let sent = self.open.values().rev().take_while(|it| it.block > height);
+        let arrivals = self.arrivals.values().filter(|it| it.block > height);
+        Position {
+            sent: sent.last().map_or(end.sent, |it| it.message.nonce),
+            arrivals: arrivals.map(|it| it.index).min().unwrap_or(end.arrivals),
+        }
+    }
+
+    /// Adds a reading, which must start at [`Self::end`] or [`Self::final_end`].
+    pub(super) fn apply(&mut self, reading: Reading) {
+        let start = reading.start;
+        if start != self.end() {
+            self.ids.truncate(start.sent as usize);
+            self.open.retain(|nonce, _| *nonce < start.sent);
+            self.arrivals.retain(|_, it| it.index < start.arrivals);
+        }
+        self.ids.extend(reading.sent.iter().map(|sent| sent.id));
+        self.open.extend(reading.sent.iter().map(|it| (it.message.nonce, *it)));
+        self.arrivals.extend(reading.arrivals.iter().map(|it| (it.id, *it)));
+        self.arrival_count = start.arrivals + reading.arrivals.len() as u64;
         if self.anchor.is_none_or(|it| it.number < reading.last_final.number) {
             self.anchor = Some(reading.last_final);
         }
         self.tip = Some(reading.tip);
         self.snapshot = reading.snapshot;
-        Ok(())
     }
 
     /// Discards everything except the identity of the newest final block, so that the chain is read again.
@@ -88,39 +84,20 @@ impl History {
     pub(super) fn has(&self, nonce: u32, id: B256) -> bool {
         self.ids.get(nonce as usize) == Some(&id)
     }
-
-    /// Returns the number of the block that began the current bridge epoch (the period in which transfer signatures
-    /// stay valid), or `None` in the initial epoch.
-    pub(super) fn epoch_began(&self) -> Option<u64> {
-        self.epochs.last().map(|it| it.0)
-    }
-
-    /// Returns whether `block` belongs to the current bridge epoch (the period in which transfer signatures stay
-    /// valid). The block that begins an epoch counts towards the previous one, because no signature for the new epoch
-    /// exists yet.
-    pub(super) fn is_in_epoch(&self, block: u64) -> bool {
-        self.epoch_began() < Some(block)
-    }
-
-    /// Returns the block number of the group's latest restart after losing its quorum, if it happened in the current
-    /// bridge epoch (the period in which transfer signatures stay valid).
-    pub(super) fn recovery(&self) -> Option<u64> {
-        self.recoveries.last().copied().filter(|block| self.is_in_epoch(*block))
-    }
 }
 
-/// Removes and returns the transfers from `origin` whose dispatch and delivery are both final.
-pub(super) fn settle(histories: &mut Sides<History>, origin: Side) -> Vec<Sent> {
+/// Removes and returns the transfers from `origin` whose dispatch and arrival are both final.
+pub(super) fn settle(histories: &mut Sides<History>, origin: Side) -> Vec<(Sent, Arrival)> {
     let from = &histories[origin];
     let to = &histories[origin.other()];
-    let is_settled = |sent: &&Sent| {
-        let delivered = to.delivered.get(&sent.id);
-        sent.block <= from.final_height() && delivered.is_some_and(|block| *block <= to.final_height())
-    };
-    let settled: Vec<Sent> = from.open.values().filter(is_settled).copied().collect();
-    for sent in &settled {
+    let settled = from.open.values().filter_map(|sent| {
+        let arrival = to.arrivals.get(&sent.id)?;
+        (sent.block <= from.final_height() && arrival.block <= to.final_height()).then_some((*sent, *arrival))
+    });
+    let settled: Vec<_> = settled.collect();
+    for (sent, _) in &settled {
         histories[origin].open.remove(&sent.message.nonce);
-        histories[origin.other()].delivered.remove(&sent.id);
+        histories[origin.other()].arrivals.remove(&sent.id);
     }
     settled
 }
@@ -141,14 +118,23 @@ impl<'a> View<'a> {
         Some(Self { histories, snapshots })
     }
 
-    pub(super) fn is_delivered(self, origin: Side, sent: &Sent) -> bool {
-        self.histories[origin.other()].delivered.contains_key(&sent.id)
+    /// Returns the arrival of a transfer from `origin` that is not settled yet, if it has arrived. A refund on
+    /// `origin` counts too, in case the destination has lost the cancellation.
+    pub(super) fn arrival(self, origin: Side, sent: &Sent) -> Option<&'a Arrival> {
+        let on = |side: Side| self.histories[side].arrivals.get(&sent.id);
+        on(origin.other()).or_else(|| on(origin))
+    }
+
+    /// Returns whether `block` of `side` belongs to the present epoch. The block that begins an epoch counts towards the
+    /// previous one, because no signature for the new epoch exists yet.
+    pub(super) fn is_in_epoch(self, side: Side, block: u64) -> bool {
+        block > self.snapshots[side].settings.epoch_began
     }
 
     /// Returns the undelivered transfers from `origin` in nonce order, including those that are not yet final.
     pub(super) fn under_way(self, origin: Side) -> impl Iterator<Item = &'a Sent> {
         let open = self.histories[origin].open.values();
-        open.filter(move |sent| !self.is_delivered(origin, sent))
+        open.filter(move |sent| self.arrival(origin, sent).is_none())
     }
 
     pub(super) fn is_final(self, origin: Side, sent: &Sent) -> bool {

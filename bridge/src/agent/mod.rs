@@ -7,11 +7,13 @@
 //! - `edge` runs the main loop, queries the endpoints and serves the status and metrics.
 //! - `reading` defines the data read from a chain, and `history` accumulates it.
 //! - `signature_pool` holds the signatures that the agents have published.
-//! - `audit` checks the token totals and looks for evidence of lost blocks (ADR 0086).
+//! - `audit` checks the token totals and the sealers, and looks for evidence of lost blocks (ADR 0086).
 //! - `core` decides what to sign and whose turn it is to deliver, and `report` builds the status.
-//! - `outbox` assigns nonces and gas prices, and replaces transactions that stay pending.
+//! - `outbox` assigns nonces and gas prices, and replaces transactions that stay pending. `budget` bounds their cost.
+//! - `simulation` tests all of these but `edge` under random faults.
 
 mod audit;
+mod budget;
 mod core;
 mod edge;
 mod history;
@@ -19,8 +21,8 @@ mod outbox;
 mod reading;
 mod report;
 mod signature_pool;
-pub mod testing;
 #[cfg(test)]
-mod tests;
+mod simulation;
+pub mod testing;
 
 pub use edge::run;

@@ -35,6 +35,17 @@ pub(super) enum Purpose {
     Execute(B256),
 }
 
+/// The record of the failed attempts at one action.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Failure {
+    /// The time of the last failure, in milliseconds.
+    pub at_ms: u64,
+    /// The reason for the last failure, if a simulation gave one.
+    pub reason: Option<String>,
+    /// The number of transactions that were included without performing the action.
+    pub paid: u32,
+}
+
 /// A contract call that the bridge agent wants to simulate and send, with the actions that it performs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Job {
@@ -105,9 +116,14 @@ impl Outbox {
         self.flights.values().flat_map(|it| &it.purposes).copied().collect()
     }
 
+    /// Returns whether the chain charges for gas.
+    pub(super) const fn costs_gas(&self) -> bool {
+        self.market.max > 0
+    }
+
     /// Returns how many more transactions can be submitted before the limit on pending transactions is reached.
     pub(super) fn room(&self) -> usize {
-        let window = if self.market.max == 0 { FREE_WINDOW } else { WINDOW };
+        let window = if self.costs_gas() { WINDOW } else { FREE_WINDOW };
         window.saturating_sub(self.flights.len())
     }
 
@@ -224,4 +240,52 @@ fn raised(old: Fees, market: Fees) -> Fees {
     }
     let tip = market.tip.map(|tip| raise(old.tip.unwrap_or(old.max), tip).min(max));
     Fees { max, tip }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const TURN_MS: u64 = 100;
+
+    proptest! {
+        #[test]
+        fn replacements_are_accepted_by_pools_and_bounded(prices in prop::collection::vec(1..1_000_000_u128, 1..30)) {
+            let market = |price| Fees { max: price, tip: Some(price / 3) };
+            let mut outbox = Outbox::new(1, Address::ZERO);
+            let purpose = Purpose::Deliver(B256::ZERO);
+            outbox.advance(7, U256::MAX);
+            outbox.market = market(prices[0]);
+            let call = Call { to: Address::ZERO, data: [1].into() };
+            let mut last = outbox.submit(Job { purposes: vec![purpose], call }, 1, 0).unwrap();
+            for (turn, price) in (1..).zip(prices) {
+                outbox.market = market(price);
+                let next = outbox.due(&[purpose].into(), turn * TURN_MS, TURN_MS).remove(0);
+                prop_assert!(next.nonce == 7 && next.data == last.data && next.fees.max >= price);
+                let old = last.fees;
+                let new = next.fees;
+                let is_raised = new.max * 10 >= old.max * 11 && new.tip.unwrap() * 10 >= old.tip.unwrap() * 11;
+                prop_assert!(new == old || is_raised && new.max <= 4 * price);
+                last = next;
+            }
+        }
+    }
+
+    #[test]
+    fn a_nonce_that_a_reorganisation_has_freed_is_filled() {
+        let mut outbox = Outbox::new(1, Address::ZERO);
+        outbox.advance(7, U256::ZERO);
+        let call = Call {
+            to: Address::ZERO,
+            data: [1].into(),
+        };
+        let purposes = vec![Purpose::Deliver(B256::ZERO)];
+        outbox.submit(Job { purposes, call }, 1, 0).unwrap();
+        outbox.advance(5, U256::ZERO);
+        let due = outbox.due(&BTreeSet::new(), TURN_MS, TURN_MS);
+        let due: Vec<_> = due.iter().map(|it| (it.nonce, it.data.len())).collect();
+        assert_eq!(due, [(5, 0), (6, 0), (7, 0)]);
+    }
 }

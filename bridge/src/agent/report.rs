@@ -8,8 +8,8 @@ use althing_bridge_types::{Cause, ChainStatus, Change, Config, Problem, Side, Si
 
 use super::audit::Verdict;
 use super::history::View;
-use super::outbox::{Outbox, Purpose};
-use super::reading::Sent;
+use super::outbox::{Failure, Outbox, Purpose};
+use super::reading::{Arrival, Sent};
 use super::signature_pool::SignaturePool;
 use crate::deployment::Deployment;
 
@@ -21,8 +21,10 @@ pub(super) struct Report<'a> {
     pub view: View<'a>,
     pub signature_pool: &'a SignaturePool,
     pub outboxes: &'a Sides<Outbox>,
-    pub failures: &'a BTreeMap<Purpose, (u64, Option<String>)>,
-    pub settled: &'a VecDeque<(Side, Sent)>,
+    pub failures: &'a BTreeMap<Purpose, Failure>,
+    pub settled: &'a VecDeque<(Side, Sent, Arrival)>,
+    /// How many more deliveries the agent's budget allows on each chain.
+    pub deliveries_left: Sides<usize>,
     pub now_ms: u64,
 }
 
@@ -32,6 +34,7 @@ impl Report<'_> {
         problems.extend(self.outsider());
         problems.extend(Side::BOTH.into_iter().filter_map(|side| self.sending(side)));
         problems.extend(self.refusals());
+        problems.extend(Side::BOTH.into_iter().filter_map(|side| self.spent_budget(side)));
         problems.sort_by_key(|problem| problem.cause);
         Status {
             account: self.own,
@@ -73,16 +76,32 @@ impl Report<'_> {
         })
     }
 
+    /// Returns a warning if transfers wait for `side` while the agent pays for no more deliveries there.
+    fn spent_budget(&self, side: Side) -> Option<Problem> {
+        let is_waiting = self.view.under_way(side.other()).next().is_some();
+        (is_waiting && self.deliveries_left[side] == 0).then(|| Problem {
+            cause: Cause::Undeliverable,
+            message: format!(
+                "the agent has used up its {} paid deliveries a day on {side}",
+                self.config.paid_deliveries_per_day
+            ),
+            remedy: "it still signs, and delivers the largest transfers as its budget refills. Users can run althing bridge deliver, \
+                     or you can raise spec.paidDeliveriesPerDay"
+                .to_owned(),
+        })
+    }
+
     /// Returns problems for the calls that failed in simulation, at most one for each cause.
     fn refusals(&self) -> impl Iterator<Item = Problem> {
         let mut problems = BTreeMap::new();
-        for (purpose, (_, reason)) in self.failures {
-            let Some(reason) = reason else { continue };
+        for (purpose, failure) in self.failures {
+            let Some(reason) = &failure.reason else { continue };
             let (cause, refused, remedy) = match purpose {
                 Purpose::Deliver(id) => (
                     Cause::Undeliverable,
                     format!("the delivery of {id}"),
-                    "nothing, if the cause is temporary, such as a daily limit: the agents try again",
+                    "nothing, if the cause is temporary, such as a daily limit: the agents try again. Otherwise see \
+                     docs/operations/bridge-emergency.md",
                 ),
                 Purpose::Publish(_) => (
                     Cause::TransactionsStuck,
@@ -123,11 +142,12 @@ impl Report<'_> {
             validators: settings.validators.clone(),
             threshold: settings.threshold,
             limits: settings.limits,
-            left_today: settings.limits.per_day.map(|_| snapshot.left),
+            fee: settings.fee,
+            left_today: snapshot.left,
             has_allow_list: settings.restricted,
             paused: settings.paused,
             epoch: settings.epoch,
-            sent: snapshot.sent.into(),
+            sent: history.end().sent.into(),
             under_way: self.view.under_way(side).count() as u64,
         }
     }
@@ -141,12 +161,15 @@ impl Report<'_> {
             let under_way = view.under_way(origin).take(Status::TRANSFERS_MAX);
             waiting.extend(under_way.enumerate().map(|(rank, sent)| (rank, origin, sent)));
             let open = view.histories[origin].open.values().rev();
-            let done = open.filter(|sent| view.is_delivered(origin, sent));
-            delivered.extend(done.take(Status::TRANSFERS_MAX).map(|sent| transfer(origin, sent)));
+            let done = open.filter_map(|sent| Some(ended(origin, sent, view.arrival(origin, sent)?)));
+            delivered.extend(done.take(Status::TRANSFERS_MAX));
         }
         waiting.sort_by_key(|it| it.0);
         let waiting = waiting.into_iter().map(|(_, origin, sent)| self.progress(origin, sent));
-        let settled = self.settled.iter().map(|(origin, sent)| transfer(*origin, sent));
+        let settled = self
+            .settled
+            .iter()
+            .map(|(origin, sent, arrival)| ended(*origin, sent, arrival));
         let all = waiting.chain(delivered).chain(settled);
         all.take(Status::TRANSFERS_MAX).collect()
     }
@@ -162,24 +185,32 @@ impl Report<'_> {
             None => Stage::Confirming,
         };
         Transfer {
-            stage,
             signers: signed.into_keys().collect(),
             delivery: delivery.map(|call| call.data),
-            ..transfer(origin, sent)
+            ..transfer(origin, sent, stage)
         }
     }
 }
 
-fn transfer(origin: Side, sent: &Sent) -> Transfer {
+fn ended(origin: Side, sent: &Sent, arrival: &Arrival) -> Transfer {
+    let stage = if arrival.is_cancelled {
+        Stage::Cancelled
+    } else {
+        Stage::Delivered
+    };
+    transfer(origin, sent, stage)
+}
+
+fn transfer(origin: Side, sent: &Sent, stage: Stage) -> Transfer {
     Transfer {
         id: sent.id,
         origin,
         nonce: sent.message.nonce,
-        transaction: sent.transaction,
+        transaction: None,
         block: sent.block,
         recipient: sent.message.recipient,
         amount: sent.message.amount,
-        stage: Stage::Delivered,
+        stage,
         signers: Vec::new(),
         delivery: None,
     }

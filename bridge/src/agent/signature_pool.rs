@@ -59,6 +59,8 @@ pub(super) struct SignaturePool {
     changes: BTreeMap<Address, VecDeque<(u64, B256, Signature)>>,
     position: u64,
     unknown: BTreeMap<Address, usize>,
+    /// For each signer that has exceeded [`UNKNOWN_MAX`], a block at or before the first signature that was dropped.
+    dropped: BTreeMap<Address, u64>,
     /// The signers that have misbehaved and whose further signatures are not read, each with a description of the
     /// offence.
     pub muted: BTreeMap<Address, &'static str>,
@@ -70,14 +72,16 @@ impl SignaturePool {
     /// published in blocks that were already read.
     pub(super) fn follow(&mut self, view: View<'_>, own: Address) {
         let settings = Side::BOTH.map(|side| &view.snapshots[side].settings);
-        let accounts = settings.iter().flat_map(|it| it.validators.iter().chain(&it.owners));
+        let accounts = settings
+            .iter()
+            .flat_map(|it| it.validators.iter().chain(&it.safe.owners));
         let signers: BTreeSet<Address> = accounts.copied().chain([own]).collect();
         let home = &view.snapshots.home.settings;
         if (self.epoch, &self.signers) != (home.epoch, &signers) {
             *self = Self {
                 epoch: home.epoch,
                 signers,
-                next: view.histories.home.epoch_began().unwrap_or(home.first_block),
+                next: home.epoch_began,
                 ..Self::default()
             };
         }
@@ -94,7 +98,7 @@ impl SignaturePool {
     /// most signatures belong to transfers that were delivered long ago.
     pub(super) fn add(&mut self, histories: &Sides<History>, entry: &Hook::Signed) {
         let Hook::Signed { signer, r, s, v, .. } = *entry;
-        if entry.era != self.epoch || !self.signers.contains(&signer) {
+        if entry.epoch != self.epoch || !self.signers.contains(&signer) {
             return;
         }
         let signature = Signature { r, s, v };
@@ -113,6 +117,7 @@ impl SignaturePool {
         if !history.has(entry.nonce, entry.subject) {
             let count = self.unknown.entry(signer).or_default();
             if *count >= UNKNOWN_MAX {
+                self.dropped.entry(signer).or_insert(self.next);
                 return;
             }
             *count += 1;
@@ -145,7 +150,7 @@ impl SignaturePool {
             };
             all.retain_mut(|held| {
                 held.unknown_ms = None;
-                if held.is_checked || view.is_delivered(origin, sent) {
+                if held.is_checked || view.arrival(origin, sent).is_some() {
                     return true;
                 }
                 let digest = deployment.digest(origin, &sent.message, self.epoch);
@@ -157,6 +162,13 @@ impl SignaturePool {
             });
             true
         });
+        // Once all kept signatures of a signer have proved real, it was this agent that lagged, and it needs the dropped ones.
+        for (_, block) in self
+            .dropped
+            .extract_if(.., |signer, _| !self.unknown.contains_key(signer))
+        {
+            self.next = self.next.min(block);
+        }
     }
 
     fn held(&self, subject: Subject) -> &[Held] {

@@ -54,6 +54,7 @@ impl Agent {
             },
             finality: althing_bridge_types::Finality::Depth(0),
             contracts: deployment.sides[side].founder,
+            owners: None,
         };
         let config = Config {
             bridge: "test".to_owned(),
@@ -64,6 +65,7 @@ impl Agent {
             founding: Some(Founding::of(settings)),
             settings: settings.clone(),
             reconciled: 0,
+            paid_deliveries_per_day: 100_000,
             timing: Timing::default(),
         };
         Ok(Self {

@@ -1,9 +1,10 @@
 //! Errors of JSON-RPC requests. They never include a URL, because it may contain an API key.
 
-use alloy_primitives::{Address, B256, Bytes};
+use alloy_primitives::{Address, B256, Bytes, U64};
 use alloy_sol_types::{Revert, SolError};
 use althing_client::jsonrpc::ErrorObject;
-use althing_types::rpc_code::{LIMIT_EXCEEDED, REVERTED};
+use althing_types::rpc_code::{LIMIT_EXCEEDED, PRUNED, REVERTED};
+use serde::Deserialize;
 
 const TEXT_CHARACTERS_MAX: usize = 400;
 
@@ -28,6 +29,9 @@ pub enum Error {
         code: i64,
         message: String,
     },
+    /// The node has pruned the requested blocks. `oldest` is the first block that it has.
+    #[error("{endpoint} has no blocks before {oldest}")]
+    Pruned { endpoint: String, oldest: u64 },
     /// The result does not have the type expected for the method.
     #[error("the result of {method} is malformed")]
     Malformed { method: String },
@@ -52,7 +56,7 @@ impl Error {
         }
     }
 
-    /// Converts the `error` member of a JSON-RPC response into `Reverted` or `Refused`.
+    /// Converts the `error` member of a JSON-RPC response into `Reverted`, `Pruned` or `Refused`.
     pub(super) fn of(endpoint: &str, error: &ErrorObject) -> Self {
         let message = error.message.as_str();
         // Some third-party servers mark a revert only by this text.
@@ -60,6 +64,14 @@ impl Error {
             let data = error.data.as_str().and_then(|data| data.parse::<Bytes>().ok());
             let revert = data.and_then(|data| Revert::abi_decode(&data).ok());
             return Self::Reverted(printable(revert.as_ref().map_or(message, Revert::reason)));
+        }
+        if error.code == i64::from(PRUNED)
+            && let Ok(oldest) = U64::deserialize(&error.data)
+        {
+            return Self::Pruned {
+                endpoint: endpoint.to_owned(),
+                oldest: oldest.to(),
+            };
         }
         Self::Refused {
             endpoint: endpoint.to_owned(),

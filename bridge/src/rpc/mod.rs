@@ -177,7 +177,7 @@ impl Client {
     }
 
     /// Fetches the events that match `filter` in blocks `from` to `to`. Returns them with the last block searched,
-    /// which is before `to` if the server limits the range.
+    /// which is before `to` if the server limits the range. Blocks that a group's node has pruned count as having no events.
     pub async fn logs(&self, filter: &Filter, from: u64, to: u64) -> Result<(Vec<Log>, u64), Error> {
         let mut span = self.span.load(Relaxed).min(to.saturating_sub(from).saturating_add(1));
         loop {
@@ -191,6 +191,7 @@ impl Client {
                     self.span.fetch_max(span.saturating_add(span.div_ceil(8)), Relaxed);
                     return Ok((logs, last));
                 }
+                Err(Error::Pruned { oldest, .. }) if oldest > from => return Ok((Vec::new(), to.min(oldest - 1))),
                 // Servers report their limits with different codes and messages, so any refusal halves the range.
                 Err(Error::Refused { .. } | Error::TooLong { .. }) if span > 1 => {
                     span /= 2;

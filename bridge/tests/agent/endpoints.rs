@@ -4,6 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
+use alloy_primitives::Bytes;
+use alloy_sol_types::SolCall;
+use althing_bridge::abi::Hook;
 use althing_bridge::rpc::{Http, Transport};
 use althing_bridge_types::{Cause, Endpoints, Side};
 use axum::Router;
@@ -92,33 +95,23 @@ async fn omni_ethpow_an_endpoint_of_another_chain_is_refused() {
 }
 
 #[tokio::test]
-async fn short_log_ranges_omitted_events_and_outages_lose_nothing() {
+async fn endpoint_without_events_and_its_outages_lose_nothing() {
     let mut rig = Rig::new().await;
     let [is_down, omits] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
     let flags = (Arc::clone(&is_down), Arc::clone(&omits));
+    let counts = json!(Bytes::from(Hook::countsCall::SELECTOR));
     let url = proxy(&rig, Side::Foreign, move |request, answer| {
-        let block = |name: &str| {
-            Some(
-                request["params"][0][name]
-                    .as_str()?
-                    .parse::<alloy_primitives::U64>()
-                    .ok()?
-                    .to::<u64>(),
-            )
-        };
         if flags.0.load(Relaxed) {
             *answer = json!({"error": {"code": -1, "message": format!("the key {SECRET} is used up")}});
-        } else if let (Some(from), Some(to)) = (block("fromBlock"), block("toBlock")) {
-            if to - from >= 5 {
-                *answer = json!({"error": {"code": -32602, "message": "too wide"}});
-            } else if flags.1.load(Relaxed) {
-                answer["result"] = json!([]);
-            }
+        } else if request["method"] == "eth_getLogs" {
+            *answer = json!({"error": {"code": -32602, "message": "too many"}});
+        } else if flags.1.load(Relaxed) && request["params"][0]["data"] == counts {
+            // The first word is the number of transfers.
+            answer["result"] = json!(format!("0x{:064}{}", 0, &answer["result"].as_str().unwrap()[66..]));
         }
     });
     let url = url.await;
     rig.declare(|it| it.set_urls(&[&url]).unwrap());
-    rig.mine(40).await;
     rig.warm_up().await;
 
     is_down.store(true, Relaxed);
@@ -129,7 +122,7 @@ async fn short_log_ranges_omitted_events_and_outages_lose_nothing() {
     omits.store(true, Relaxed);
     is_down.store(false, Relaxed);
     rig.agents[0]
-        .reports(Cause::EndpointsDisagree, "do not add up")
+        .reports(Cause::EndpointsDisagree, "fewer transfers")
         .await
         .unwrap();
     omits.store(false, Relaxed);
@@ -169,4 +162,43 @@ async fn a_slow_endpoint_of_three_is_named_and_left_out() {
     rig.warm_up().await;
     let named = rig.agents[0].reports(Cause::EndpointFaulty, "endpoint 1 is much slower");
     named.await.unwrap();
+}
+
+#[tokio::test]
+async fn false_gas_estimate_is_not_paid() {
+    let mut rig = Rig::new().await;
+    let url = proxy(&rig, Side::Foreign, |request, answer| {
+        if request["method"] == "eth_estimateGas" {
+            answer["result"] = json!("0xe00000");
+        }
+    });
+    let url = url.await;
+    rig.declare(|it| it.set_urls(&[&url]).unwrap());
+    rig.warm_up().await;
+    rig.withdraw(10).await;
+    for agent in 0..2 {
+        rig.agents[agent]
+            .reports(Cause::Undeliverable, "pays for at most")
+            .await
+            .unwrap();
+        assert_eq!(rig.nonce(Side::Foreign, agent).await, 0);
+    }
+}
+
+#[tokio::test]
+async fn chain_whose_contracts_see_other_block_numbers_is_refused() {
+    let mut rig = Rig::new().await;
+    let counts = json!(Bytes::from(Hook::countsCall::SELECTOR));
+    let url = proxy(&rig, Side::Foreign, move |request, answer| {
+        if request["params"][0]["data"] == counts {
+            answer["result"] = json!(format!("{}{:064}", &answer["result"].as_str().unwrap()[..130], 1));
+        }
+    });
+    let url = url.await;
+    rig.declare(|it| it.set_urls(&[&url]).unwrap());
+    rig.start();
+    rig.agents[0]
+        .reports(Cause::WrongContracts, "see the block number 1")
+        .await
+        .unwrap();
 }

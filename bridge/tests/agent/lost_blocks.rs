@@ -80,7 +80,7 @@ async fn a_restore_stops_new_agents_and_voids_old_signatures() {
     rig.agents[0].until(has_begun).await.unwrap();
     rig.agents[0].reports(Cause::Deficit, "lacks 100").await.unwrap();
     let refusal = rig.clients.foreign.transact(&rig.user, &kept).await.unwrap_err();
-    assert!(refusal.to_string().contains("another era"), "{refusal}");
+    assert!(refusal.to_string().contains("another epoch"), "{refusal}");
     rig.fill_lock(100).await;
     rig.completes(1, 1).await;
     rig.start();

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests")]
 
+mod crowds;
 mod endpoints;
 mod gas;
 mod lost_blocks;

@@ -4,6 +4,7 @@ use alloy_primitives::{B256, U256};
 use althing_bridge::abi::{Erc20, Hook};
 use althing_bridge::change::next_change;
 use althing_bridge::rpc::Block;
+use althing_bridge::safe::{SafeState, SafeTransaction};
 use althing_bridge::testing::{self, TestToken};
 use althing_bridge::{Call, Key, Signature, verify};
 use althing_bridge_types::{Cause, Finality, Side, Stage, Status, metrics};
@@ -181,9 +182,12 @@ async fn tokenbridge_new_validators_sign_the_transfers_under_way() {
     let client = &rig.clients.foreign;
     let deployment = &rig.deployment;
     let old = verify(client, deployment, Side::Foreign, Block::Latest).await.unwrap();
-    let change = next_change(deployment, Side::Foreign, &old, &next).unwrap().unwrap();
+    let change = next_change(deployment, Side::Foreign, &old, &next)
+        .unwrap()
+        .unwrap()
+        .transaction;
     let signatures = rig.keys.iter().map(|it| (it.address(), it.sign(change.hash))).collect();
-    let execution = change.execution(&old, &signatures).unwrap();
+    let execution = change.execution(&old.safe, &signatures).unwrap();
     client.transact(&rig.user, &execution).await.unwrap();
     testing::fund(client, rig.keys[3].address()).await.unwrap();
     rig.agents[3].until(|it| it.changes.is_empty()).await.unwrap();
@@ -220,7 +224,11 @@ async fn nomad_changed_code_or_a_bad_file_stops_the_signing() {
 
 #[tokio::test]
 async fn hyperlane_a_transfer_above_the_limit_holds_up_no_other() {
-    let mut rig = Rig::with(&[], |it| it.limits.per_day = Some(U256::from(1000))).await;
+    let mut rig = Rig::with(&[], |it| {
+        it.limits.maximum = U256::from(1000);
+        it.limits.daily = U256::from(1000);
+    })
+    .await;
     let next_day = async |rig: &Rig, side| {
         rig.anvil(side, "evm_increaseTime", json!([86_400])).await;
         rig.anvil(side, "anvil_mine", json!([1])).await;
@@ -259,4 +267,48 @@ async fn a_weaker_founding_than_the_declared_one_is_refused() {
     }
     rig.declare(|it| it.config.founding.clone_from(&founding));
     rig.completes(1, 0).await;
+}
+
+#[tokio::test]
+async fn cancelled_and_refunded_deposit_leaves_the_agents_healthy() {
+    let mut rig = Rig::new().await;
+    rig.deposit(ALICE, 100).await;
+    let id = rig.deployment.message(Side::Foreign, 0, ALICE, U256::from(100)).id();
+    let refund = Hook::refundCall {
+        nonce: 0,
+        recipient: ALICE,
+    };
+    let hooks = rig.deployment.sides;
+    for (side, call) in [
+        (Side::Home, Call::new(hooks.home.hook, &Hook::cancelCall { id })),
+        (Side::Foreign, Call::new(hooks.foreign.hook, &refund)),
+    ] {
+        let client = &rig.clients[side];
+        let safe = SafeState::read(client, hooks[side].safe, Block::Latest).await.unwrap();
+        let transaction = SafeTransaction::new(&hooks[side], safe.nonce, &[call]);
+        let signatures = rig
+            .keys
+            .iter()
+            .map(|it| (it.address(), it.sign(transaction.hash)))
+            .collect();
+        client
+            .transact(&rig.user, &transaction.execution(&safe, &signatures).unwrap())
+            .await
+            .unwrap();
+    }
+    rig.start();
+    rig.deposit(ALICE, 5).await;
+    let status = rig.completes(2, 0).await;
+    assert_eq!(status.problems, []);
+    assert!(
+        status
+            .transfers
+            .iter()
+            .any(|it| it.id == id && it.stage == Stage::Cancelled)
+    );
+    assert_eq!(rig.balance(Side::Home, ALICE).await, 5);
+    rig.agents[0]
+        .until(|it| it.transfers.iter().all(|it| it.transaction.is_some()))
+        .await
+        .unwrap();
 }

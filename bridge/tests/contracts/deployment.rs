@@ -1,5 +1,6 @@
 //! `deploy`, and the check of its result.
 
+use std::collections::BTreeSet;
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -25,7 +26,6 @@ sol! {
     function setRequiredHook(address hook);
     function setFeeRecipient(address recipient);
     function setFeeHook(address hook);
-    function addRebalancer(address rebalancer);
 }
 
 /// Deploys a further bridge for the rig's token.
@@ -188,6 +188,50 @@ async fn a_deployer_that_takes_a_step_of_its_own_is_found_out() {
     refused(rig.verify(Home).await, "other code or steps");
 }
 
+/// A deployer that could stop between the creation of the Safe and its setup could hide a module in it.
+#[tokio::test]
+async fn the_transcript_shows_where_each_transaction_ended() {
+    let rig = Rig::start().await;
+    let founder = rig.deployment.sides.home.founder;
+    let transcript = async || {
+        let read = rig.clients.home.call(founder, &Founder::transcriptCall, Block::Latest);
+        read.await.unwrap()
+    };
+    let step = Founder::Step {
+        to: ALICE,
+        ..Founder::Step::default()
+    };
+    let mut transcripts = BTreeSet::new();
+    let splits: [&[usize]; 4] = [&[3], &[1, 2], &[2, 1], &[1, 1, 1]];
+    for counts in splits {
+        // Slot 1 has the transcript, and slot 2 the seal.
+        for slot in ["0x1", "0x2"] {
+            rig.anvil(Home, "anvil_setStorageAt", json!([founder, slot, B256::ZERO]))
+                .await;
+        }
+        for count in counts {
+            let run = Founder::runCall {
+                previous: transcript().await,
+                steps: vec![step.clone(); *count],
+                seal: false,
+            };
+            rig.send(Home, &Call::new(founder, &run)).await.unwrap();
+        }
+        transcripts.insert(transcript().await);
+    }
+    assert_eq!(transcripts.len(), splits.len());
+}
+
+#[tokio::test]
+async fn decimals_other_than_the_tokens_are_refused() {
+    let rig = Rig::start().await;
+    // This code answers every call with the number 3.
+    let code = "0x600360005260206000f3";
+    rig.anvil(Foreign, "anvil_setCode", json!([rig.deployment.token, code]))
+        .await;
+    refused(rig.verify(Foreign).await, "the token has 3 decimals");
+}
+
 #[tokio::test]
 async fn addresses_that_are_not_this_bridges_are_refused() {
     let rig = Rig::start().await;
@@ -231,7 +275,7 @@ async fn every_rewiring_by_the_safe_fails_the_check() {
         router: other.into_word(),
     };
     let set = |validators, threshold| Multisig::setValidatorsAndThresholdCall { validators, threshold };
-    let cases: [(Address, Vec<u8>, &str); 16] = [
+    let cases: [(Address, Vec<u8>, &str); 13] = [
         (own.router, give.abi_encode(), "router's owner"),
         (own.mailbox, give.abi_encode(), "mailbox's owner"),
         (own.multisig, give.abi_encode(), "next owner"),
@@ -241,13 +285,6 @@ async fn every_rewiring_by_the_safe_fails_the_check() {
             "router's security module",
         ),
         (own.router, setHookCall::new((other,)).abi_encode(), "router's hook"),
-        (
-            own.router,
-            setFeeRecipientCall::new((other,)).abi_encode(),
-            "recipient of fees",
-        ),
-        (own.router, setFeeHookCall::new((other,)).abi_encode(), "hook for fees"),
-        (own.router, addRebalancerCall::new((other,)).abi_encode(), "rebalancer"),
         (own.router, enroll(5).abi_encode(), "messages of others"),
         (
             own.router,
@@ -278,6 +315,22 @@ async fn every_rewiring_by_the_safe_fails_the_check() {
         rig.by_hand(Foreign, Call { to, data: data.into() }).await.unwrap();
         refused(rig.verify(Foreign).await, words);
         rig.anvil(Foreign, "evm_revert", json!([before])).await;
+    }
+    let wrapped_token = rig.deployment.sides.home.router;
+    for (call, words) in [
+        (
+            Call::new(wrapped_token, &setFeeHookCall::new((other,))),
+            "hook for fees",
+        ),
+        (
+            Call::new(wrapped_token, &setFeeRecipientCall::new((other,))),
+            "recipient of fees",
+        ),
+    ] {
+        let before = rig.anvil(Home, "evm_snapshot", json!([])).await;
+        rig.by_hand(Home, call).await.unwrap();
+        refused(rig.verify(Home).await, words);
+        rig.anvil(Home, "evm_revert", json!([before])).await;
     }
     // A guard must say that it is one: this code answers true to everything.
     rig.anvil(Foreign, "anvil_setCode", json!([ALICE, "0x60015f5260205ff3"]))

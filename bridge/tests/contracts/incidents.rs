@@ -10,7 +10,7 @@ use althing_bridge_types::Side::{self, Foreign, Home};
 use althing_bridge_types::Stage;
 use serde_json::json;
 
-use crate::rig::{ALICE, BOB, Rig, keys, refused};
+use crate::rig::{ALICE, BOB, Rig, keys, refused, signatures};
 
 sol! {
     function dispatch(uint32 destination, bytes32 recipient, bytes body);
@@ -18,13 +18,13 @@ sol! {
     function postDispatch(bytes metadata, bytes message);
     function verify(bytes metadata, bytes message);
     function deposit(uint256 assets, address receiver);
-    function withdraw(uint256 assets, address receiver, address owner);
+    function donate(uint256 amount);
 }
 
 /// Has a contract begin the same transfer twice in one transaction, and delivers both.
 async fn twice(rig: &Rig, origin: Side, contract: Address) {
     let Call { to, data } = rig.deployment.transfer(origin, ALICE, U256::from(100));
-    let call = Call::new(contract, &TestToken::twiceCall { to, data });
+    let call = Call::new(contract, &TestToken::repeatCall::new((to, data, U256::from(2))));
     let receipt = rig.send(origin, &call).await.unwrap();
     for message in rig.unchecked().messages(origin, &receipt) {
         rig.deliver(origin, &message).await.unwrap();
@@ -48,7 +48,8 @@ async fn tokenbridge_two_withdrawals_in_one_transaction_are_paid() {
     let rig = Rig::start().await;
     // With the user's next nonce, its address is not the token's.
     let contract = testing::deploy_token(&rig.clients.home, &rig.user).await.unwrap();
-    let deposit = rig.begin(Foreign, contract, 200).await;
+    // Each withdrawal costs a fee of 1.
+    let deposit = rig.begin(Foreign, contract, 202).await;
     rig.deliver(Foreign, &deposit).await.unwrap();
     twice(&rig, Home, contract).await;
 }
@@ -77,8 +78,8 @@ async fn tokenbridge_a_token_that_returns_false_deposits_nothing() {
 async fn a_token_that_returns_nothing_crosses_both_ways() {
     let rig = Rig::start().await;
     rig.adopt(3).await;
-    for (origin, recipient) in [(Foreign, rig.user.address()), (Home, ALICE)] {
-        let message = rig.begin(origin, recipient, 100).await;
+    for (origin, recipient, amount) in [(Foreign, rig.user.address(), 200), (Home, ALICE, 100)] {
+        let message = rig.begin(origin, recipient, amount).await;
         rig.deliver(origin, &message).await.unwrap();
     }
     assert_eq!(rig.balance(Foreign, ALICE).await, 100);
@@ -87,7 +88,7 @@ async fn a_token_that_returns_nothing_crosses_both_ways() {
 #[tokio::test]
 async fn omni_ethpow_a_fork_with_another_chain_id_delivers_nothing() {
     let rig = Rig::start().await;
-    let deposit = rig.begin(Foreign, rig.user.address(), 100).await;
+    let deposit = rig.begin(Foreign, rig.user.address(), 200).await;
     rig.deliver(Foreign, &deposit).await.unwrap();
     let withdrawal = rig.begin(Home, ALICE, 100).await;
     rig.anvil(Foreign, "anvil_setChainId", json!([10_001])).await;
@@ -258,7 +259,11 @@ async fn hyperlane_no_single_key_replaces_the_security_module() {
         }
         for call in [
             Call::new(home.hook, &Hook::configureCall::default()),
-            Call::new(home.hook, &Hook::setEraCall { era: 1 }),
+            Call::new(home.hook, &Hook::beginEpochCall { epoch: 1 }),
+            Call::new(home.hook, &Hook::setPausedCall { paused: true }),
+            Call::new(home.hook, &Hook::cancelCall::default()),
+            Call::new(home.hook, &Hook::releaseCall::new((BOB, U256::ONE))),
+            Call::new(home.hook, &Hook::collectFeesCall { recipient: BOB }),
         ] {
             refused(rig.clients.home.transact(key, &call).await, "only the agencies' Safe");
         }
@@ -280,19 +285,33 @@ async fn hyperlane_a_plain_transfer_to_the_lock_is_only_a_surplus() {
 }
 
 #[tokio::test]
-async fn hyperlane_the_locks_vault_backs_nothing_and_takes_nothing() {
+async fn hyperlane_the_lock_is_no_vault() {
     let rig = Rig::start().await;
     let lock = rig.deployment.sides.foreign.router;
-    let user = rig.user.address();
-    let held = async || rig.unchecked().amounts(Foreign).await.unwrap().held;
-    let take = |assets: u64| Call::new(lock, &withdrawCall::new((U256::from(assets), user, user)));
-    rig.begin(Foreign, ALICE, 100).await;
-    let put = Call::new(lock, &depositCall::new((U256::from(7), user)));
-    rig.send(Foreign, &put).await.unwrap();
-    assert_eq!(held().await, U256::from(100));
-    rig.send(Foreign, &take(8)).await.unwrap_err();
-    rig.send(Foreign, &take(7)).await.unwrap();
-    assert_eq!(held().await, U256::from(100));
+    let amount = U256::from(7);
+    for call in [
+        Call::new(lock, &depositCall::new((amount, ALICE))),
+        Call::new(lock, &donateCall { amount }),
+    ] {
+        refused(rig.send(Foreign, &call).await, "revert");
+    }
+}
+
+#[tokio::test]
+async fn both_branches_of_a_fork_cannot_be_paid_for_one_nonce() {
+    let rig = Rig::start().await;
+    rig.begin(Foreign, ALICE, 1000).await;
+    let [first, second] = [ALICE, BOB].map(|recipient| rig.deployment.message(Home, 300, recipient, U256::from(100)));
+    rig.deliver(Home, &first).await.unwrap();
+    refused(rig.deliver(Home, &second).await, "another transfer with this nonce");
+
+    // After lost blocks, the origin uses the nonce again, and the agencies begin a new epoch.
+    let begin = Call::new(rig.deployment.sides.foreign.hook, &Hook::beginEpochCall { epoch: 1 });
+    rig.by_hand(Foreign, begin).await.unwrap();
+    let on_chain = rig.verify(Foreign).await.unwrap();
+    let signed = signatures(&rig.keys, rig.deployment.digest(Home, &second, 1));
+    let delivery = rig.deployment.delivery(Home, &second, &on_chain, &signed).unwrap();
+    rig.send(Foreign, &delivery).await.unwrap();
 }
 
 #[tokio::test]

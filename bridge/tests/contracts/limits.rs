@@ -1,20 +1,20 @@
 //! The hook's refusals.
 
 use alloy_primitives::{Address, B256, U256};
-use althing_bridge::Call;
-use althing_bridge::abi::Router;
+use althing_bridge::abi::{Hook, Router};
+use althing_bridge::{Call, check_settings};
 use althing_bridge_types::Side::{self, Foreign, Home};
-use althing_bridge_types::{Limits, Settings};
+use althing_bridge_types::{Fee, Limits, Settings};
 use serde_json::json;
 
 use crate::rig::{ALICE, BOB, Rig, refused};
 
-fn limits(minimum: u64, per_transfer: u64, per_day: u64) -> Limits {
-    let [minimum, per_transfer, per_day] = [minimum, per_transfer, per_day].map(|it| Some(U256::from(it)));
+fn limits(minimum: u64, maximum: u64, daily: u64) -> Limits {
+    let [minimum, maximum, daily] = [minimum, maximum, daily].map(U256::from);
     Limits {
         minimum,
-        per_transfer,
-        per_day,
+        maximum,
+        daily,
     }
 }
 
@@ -54,7 +54,8 @@ async fn hyperlane_a_recipient_that_would_lose_the_tokens_is_refused() {
 #[tokio::test]
 async fn tokenbridge_dust_cannot_use_up_the_agents_gas() {
     let rig = funded(|it| it.limits = limits(10, 100, 100)).await;
-    refused(rig.transfer(Home, ALICE, 9).await, "below the minimum");
+    refused(rig.transfer(Foreign, ALICE, 9).await, "below the minimum");
+    refused(rig.transfer(Home, ALICE, 8).await, "below the minimum");
     rig.transfer(Home, ALICE, 10).await.unwrap();
 }
 
@@ -86,7 +87,7 @@ async fn false_signatures_mint_no_more_than_the_daily_limit() {
     let rig = Rig::with(|it| it.limits = limits(1, 100, 120)).await;
     refused(
         rig.deliver(Foreign, &rig.invented(121)).await,
-        "the daily limit is used up",
+        "above the whole daily limit",
     );
     rig.deliver(Foreign, &rig.invented(100)).await.unwrap();
     refused(
@@ -96,17 +97,67 @@ async fn false_signatures_mint_no_more_than_the_daily_limit() {
 }
 
 #[tokio::test]
-async fn lower_limits_strand_no_transfer_under_way() {
-    let rig = funded(|it| it.limits = limits(1, 100, 200)).await;
-    let message = rig.begin(Foreign, ALICE, 100).await;
+async fn lowered_daily_limit_bounds_every_delivery() {
+    let rig = Rig::start().await;
+    let [small, large] = [
+        rig.begin(Foreign, ALICE, 50).await,
+        rig.begin(Foreign, ALICE, 100).await,
+    ];
     let lower = Settings {
-        limits: limits(1, 10, 10),
+        limits: limits(1, 10, 60),
         ..rig.settings.clone()
     };
     rig.change(Home, &lower, &rig.keys).await;
-    refused(rig.deliver(Foreign, &message).await, "deliver this later");
-    pass_hours(&rig, Home, 24).await;
-    rig.deliver(Foreign, &message).await.unwrap();
+    refused(rig.deliver(Foreign, &large).await, "above the whole daily limit");
+    rig.deliver(Foreign, &small).await.unwrap();
+    rig.change(Home, &rig.settings, &rig.keys).await;
+    rig.deliver(Foreign, &large).await.unwrap();
+}
+
+#[tokio::test]
+async fn safe_cannot_switch_the_limits_off() {
+    let rig = Rig::start().await;
+    let unlimited = Limits {
+        daily: U256::MAX,
+        ..limits(1, 1, 1)
+    };
+    for limits in [limits(0, 1, 1), limits(1, 2, 1), unlimited] {
+        let configure = Hook::configureCall {
+            limits: limits.into(),
+            ..Hook::configureCall::default()
+        };
+        let call = Call::new(rig.deployment.sides.home.hook, &configure);
+        refused(rig.by_hand(Home, call).await, "GS013");
+        let settings = Settings {
+            limits,
+            ..rig.settings.clone()
+        };
+        refused(check_settings(&settings), "spec.limits");
+    }
+}
+
+#[tokio::test]
+async fn withdrawal_costs_its_fee_and_the_safe_collects_it() {
+    let fee = Fee {
+        flat: U256::from(3),
+        basis_points: 150,
+    };
+    let rig = funded(|it| it.withdrawal_fee = fee).await;
+    assert_eq!(fee.of(U256::from(70)), U256::from(5));
+    refused(rig.transfer(Home, ALICE, 96).await, "exceeds balance");
+    let withdrawal = rig.begin(Home, ALICE, 70).await;
+    rig.deliver(Home, &withdrawal).await.unwrap();
+    assert_eq!(rig.balance(Foreign, ALICE).await, 70);
+    assert_eq!(rig.balance(Home, rig.user.address()).await, 25);
+    let collect = Call::new(
+        rig.deployment.sides.home.hook,
+        &Hook::collectFeesCall { recipient: BOB },
+    );
+    rig.by_hand(Home, collect).await.unwrap();
+    assert_eq!(rig.balance(Home, BOB).await, 5);
+    for side in Side::BOTH {
+        assert_eq!(rig.unchecked().amounts(side).await.unwrap().held, U256::from(30));
+    }
 }
 
 #[tokio::test]
@@ -122,7 +173,7 @@ async fn the_allow_list_binds_deposits_and_traps_no_funds() {
     assert_eq!(rig.change(Home, &only_alice, &rig.keys).await, 0);
     rig.transfer(Foreign, ALICE, 1).await.unwrap();
     refused(rig.transfer(Foreign, user, 1).await, "not on the allow-list");
-    let withdrawal = rig.begin(Home, BOB, 100).await;
+    let withdrawal = rig.begin(Home, BOB, 90).await;
     rig.deliver(Home, &withdrawal).await.unwrap();
 }
 
@@ -130,8 +181,5 @@ async fn the_allow_list_binds_deposits_and_traps_no_funds() {
 async fn a_token_that_begins_to_take_a_fee_mints_nothing_more() {
     let rig = funded(|_| ()).await;
     rig.adopt(1).await;
-    refused(
-        rig.transfer(Foreign, ALICE, 1000).await,
-        "received less than the amount",
-    );
+    refused(rig.transfer(Foreign, ALICE, 1000).await, "would not cover its deposits");
 }

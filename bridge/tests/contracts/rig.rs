@@ -5,8 +5,9 @@ use std::fmt::{Debug, Display};
 use std::ops::Deref;
 
 use alloy_primitives::{Address, B256, U256};
-use althing_bridge::change::{SafeTransaction, next_change};
+use althing_bridge::change::next_change;
 use althing_bridge::rpc::{Block, Error, Receipt};
+use althing_bridge::safe::SafeTransaction;
 use althing_bridge::state::Bridge;
 use althing_bridge::testing::{self, TestToken, TwoAnvils};
 use althing_bridge::{Call, Key, Message, OnChain, Signature, VerifyError, verify};
@@ -97,9 +98,10 @@ impl Rig {
         self.unchecked().messages(origin, &receipt)[0]
     }
 
-    /// A deposit that never happened.
+    /// A deposit that never happened. Each amount has a nonce of its own.
     pub(crate) fn invented(&self, amount: u64) -> Message {
-        self.deployment.message(Side::Foreign, 99, BOB, U256::from(amount))
+        self.deployment
+            .message(Side::Foreign, 99 + amount as u32, BOB, U256::from(amount))
     }
 
     /// The delivery with the signatures of exactly these keys, in the epoch 0.
@@ -121,7 +123,8 @@ impl Rig {
             let Some(change) = next_change(&self.deployment, side, &on_chain, desired).unwrap() else {
                 return count;
             };
-            let call = change.execution(&on_chain, &signatures(keys, change.hash));
+            let change = change.transaction;
+            let call = change.execution(&on_chain.safe, &signatures(keys, change.hash));
             self.send(side, &call.unwrap()).await.unwrap();
         }
         panic!("the changes do not end");
@@ -130,13 +133,8 @@ impl Rig {
     /// Has the Safe make a call that no manifest asks for.
     pub(crate) async fn by_hand(&self, side: Side, call: Call) -> Result<Receipt, Error> {
         let on_chain = self.verify(side).await.unwrap();
-        let change = SafeTransaction::new(
-            &self.deployment.sides[side],
-            on_chain.safe_nonce,
-            &[call],
-            String::new(),
-        );
-        let call = change.execution(&on_chain, &signatures(&self.keys, change.hash));
+        let change = SafeTransaction::new(&self.deployment.sides[side], on_chain.safe.nonce, &[call]);
+        let call = change.execution(&on_chain.safe, &signatures(&self.keys, change.hash));
         self.send(side, &call.unwrap()).await
     }
 }

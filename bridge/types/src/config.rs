@@ -1,9 +1,10 @@
 //! The format of the bridge agent's configuration file. It contains no secrets, only the paths of files that do.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use alloy_primitives::{Address, U256};
+use althing_types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Sides;
@@ -35,6 +36,8 @@ pub struct Config {
     /// agencies reconcile the chains after a loss of final blocks.
     #[serde(default)]
     pub reconciled: u64,
+    /// The number of deliveries a day for which this agent pays on a chain that charges for gas.
+    pub paid_deliveries_per_day: u32,
     #[serde(default)]
     pub timing: Timing,
 }
@@ -51,6 +54,17 @@ pub struct Chain {
     /// The address of the `Founder` contract on this chain, from `spec.contracts`. The addresses of the bridge's other
     /// contracts are derived from it.
     pub contracts: Address,
+    /// If the chain is a group, the agencies of its members. The agent stops while one agency controls that group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owners: Option<KnownOwners>,
+}
+
+/// The names of the agencies that own nodes and committee seats, as far as the manifests tell.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct KnownOwners {
+    pub nodes: BTreeMap<NodeId, String>,
+    pub seats: BTreeMap<Address, String>,
 }
 
 /// The JSON-RPC endpoints of a chain.
@@ -104,8 +118,8 @@ pub struct Settings {
     /// The complete list of signers, in any order. Omitting a current signer is a vote to remove it.
     pub signers: Vec<Signer>,
     pub threshold: u8,
-    #[serde(default)]
     pub limits: Limits,
+    pub withdrawal_fee: Fee,
     /// The accounts on the group that may receive tokens over the bridge. Without a list, all may.
     #[serde(default)]
     pub allow_list: Option<BTreeSet<Address>>,
@@ -146,16 +160,43 @@ pub struct Signer {
     pub account: Address,
 }
 
-/// Limits on transfer amounts, in the token's smallest unit. `None` means no limit.
+/// Limits on transfer amounts, in the token's smallest unit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct Limits {
     /// The minimum amount of one transfer.
-    pub minimum: Option<U256>,
+    pub minimum: U256,
     /// The maximum amount of one transfer.
-    pub per_transfer: Option<U256>,
-    /// The maximum amount delivered per day in each direction.
-    pub per_day: Option<U256>,
+    pub maximum: U256,
+    /// The amount that may be sent, and that may be delivered, per day in each direction.
+    pub daily: U256,
+}
+
+/// The price of a transfer, which its sender pays on top of the amount. The default is no fee.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Fee {
+    /// The part that every transfer pays, in the token's smallest unit.
+    pub flat: U256,
+    /// The part that grows with the amount, in hundredths of a percent.
+    pub basis_points: u16,
+}
+
+impl Fee {
+    /// The highest accepted value of `basis_points`, which is 10%.
+    pub const BASIS_POINTS_MAX: u16 = 1000;
+
+    /// Returns the fee for a transfer of `amount`. The proportional part is rounded up, as in the hook contract.
+    pub fn of(self, amount: U256) -> U256 {
+        let share = amount.saturating_mul(U256::from(self.basis_points));
+        self.flat.saturating_add(share.div_ceil(U256::from(10_000)))
+    }
+
+    /// Returns the largest amount that `balance` covers together with its fee.
+    pub fn largest_amount(self, balance: U256) -> U256 {
+        let rest = balance.saturating_sub(self.flat).saturating_mul(U256::from(10_000));
+        rest / U256::from(10_000 + u32::from(self.basis_points))
+    }
 }
 
 /// The bridge agent's intervals and timeouts, in milliseconds. They do not affect safety.

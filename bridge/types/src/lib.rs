@@ -15,7 +15,8 @@ use std::net::SocketAddr;
 use alloy_primitives::Address;
 
 pub use config::{
-    Chain, ClientTls, Config, ConfigError, Endpoints, Finality, Founding, Limits, Settings, Signer, Timing,
+    Chain, ClientTls, Config, ConfigError, Endpoints, Fee, Finality, Founding, KnownOwners, Limits, Settings, Signer,
+    Timing,
 };
 pub use problem::{Cause, Problem};
 pub use status::{ChainStatus, Change, Side, Sides, Stage, Status, Sums, Token, Transfer};

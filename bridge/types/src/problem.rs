@@ -19,6 +19,8 @@ pub enum Cause {
     Deficit,
     /// A chain has lost final blocks, and the agencies have not yet reconciled the two chains.
     Unreconciled,
+    /// One agency can fork a group of the bridge or decides its votes, and so could be paid twice for the same tokens.
+    UnsafeGroup,
     /// The contracts are missing, or their code or references to each other are not those of a bridge.
     WrongContracts,
     /// The bridge agent's configuration file, or a file that it refers to, is unreadable or invalid.
@@ -47,9 +49,10 @@ pub enum Cause {
 
 impl Cause {
     /// All causes, from most to least severe.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Deficit,
         Self::Unreconciled,
+        Self::UnsafeGroup,
         Self::WrongContracts,
         Self::BadConfig,
         Self::WrongChain,
@@ -69,6 +72,7 @@ impl Cause {
         match self {
             Self::Deficit => "Deficit",
             Self::Unreconciled => "Unreconciled",
+            Self::UnsafeGroup => "UnsafeGroup",
             Self::WrongContracts => "WrongContracts",
             Self::BadConfig => "BadConfig",
             Self::WrongChain => "WrongChain",

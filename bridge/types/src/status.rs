@@ -5,7 +5,7 @@ use std::ops::{Index, IndexMut};
 use alloy_primitives::{Address, B256, Bytes, U256};
 use serde::{Deserialize, Serialize};
 
-use crate::{Cause, Finality, Limits, Problem};
+use crate::{Cause, Fee, Finality, Limits, Problem};
 
 /// One of a bridge's two chains.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -161,8 +161,10 @@ pub struct ChainStatus {
     pub validators: Vec<Address>,
     pub threshold: u8,
     pub limits: Limits,
-    /// The amount that can still be delivered to this chain under the daily limit. `None` if there is no such limit.
-    pub left_today: Option<U256>,
+    /// The fee for a transfer from this chain.
+    pub fee: Fee,
+    /// The amount that can still be delivered to this chain under the daily limit.
+    pub left_today: U256,
     /// Whether only listed accounts may receive bridge transfers sent from this chain.
     pub has_allow_list: bool,
     pub paused: bool,
@@ -224,8 +226,8 @@ pub struct Transfer {
     pub id: B256,
     pub origin: Side,
     pub nonce: u32,
-    /// The hash of the transaction that sent the transfer on its origin chain.
-    pub transaction: B256,
+    /// The hash of the transaction that sent the transfer on its origin chain, or `None` if that is not known yet.
+    pub transaction: Option<B256>,
     pub block: u64,
     pub recipient: Address,
     pub amount: U256,
@@ -247,4 +249,13 @@ pub enum Stage {
     Signing,
     Deliverable,
     Delivered,
+    /// The agencies have made sure that the transfer is never delivered, so that they can return its amount.
+    Cancelled,
+}
+
+impl Stage {
+    /// Returns whether a transfer in this stage is no longer under way.
+    pub const fn has_ended(self) -> bool {
+        matches!(self, Self::Delivered | Self::Cancelled)
+    }
 }

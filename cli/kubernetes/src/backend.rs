@@ -19,7 +19,7 @@ use althing_operator::bundle_gossip::manifests_of;
 use althing_operator::controller::backup;
 use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, AgentName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{Identity, Ports};
 use althing_operator::status::ObjectRef;
@@ -400,6 +400,10 @@ impl Backend for ClusterBackend {
 
     fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
         Box::pin(async move { self.key(&Identity::Governance(agency.clone())).await })
+    }
+
+    fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey> {
+        Box::pin(async move { self.key(&Identity::Agent(agent.clone())).await })
     }
 
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {

@@ -2,7 +2,7 @@
 
 use alloy_primitives::U256;
 use althing_bridge::rpc::printable;
-use althing_bridge_types::Token;
+use althing_bridge_types::{Fee, Token};
 use anyhow::Context;
 
 /// Parses a decimal amount of tokens, such as `1.5`, into the smallest units of a token with `decimals` decimal places.
@@ -36,6 +36,16 @@ pub fn number(amount: U256, decimals: u8) -> String {
 
 pub(super) fn of(token: &Token, amount: U256) -> String {
     format!("{} {}", number(amount, token.decimals), printable(&token.symbol))
+}
+
+/// Formats a fee, such as `2 RLC + 0.1%`, or `-` if there is none.
+pub fn fee(token: &Token, fee: Fee) -> String {
+    let share = format!("{}%", number(U256::from(fee.basis_points), 2));
+    match (fee.flat.is_zero(), fee.basis_points) {
+        (true, 0) => "-".to_owned(),
+        (true, _) => share,
+        (false, _) => format!("{} + {share}", of(token, fee.flat)),
+    }
 }
 
 #[cfg(test)]

@@ -8,9 +8,11 @@ use althing_bridge::Deployment;
 use althing_bridge::rpc::{Client, Error, Transport};
 use althing_bridge::state::Bridge;
 use althing_bridge_types::{Finality, Settings, Side, Sides, Signer};
+use althing_crds::v1alpha1;
 use althing_operator::controller::Hold;
-use althing_operator::controller::bridge::{Foreign, ValidatedBridge, validate};
-use althing_operator::name::{GroupName, NodeName};
+use althing_operator::controller::bridge::{Foreign, ValidatedBridge, group_hazard, validate};
+use althing_operator::governance::tolerance::Shares;
+use althing_operator::name::{BridgeName, GroupName, NodeName};
 use althing_operator::plan::agent::URLS_FILE;
 use althing_operator::status::ObjectRef;
 use althing_types::genesis::Cryptography;
@@ -54,6 +56,32 @@ pub(super) struct BridgeContext {
     /// The bridge's state as reported by this namespace's bridge agents (relayers), if that state prevents the delivery
     /// of transfers.
     pub stop: Option<BridgeVerdict>,
+    /// Why a group of the bridge is unsafe for it, if one is.
+    pub hazard: Option<String>,
+    /// What is wrong with the manifest's limits, fee or allow-list. `declared` then has stand-ins for all three.
+    mistake: Option<String>,
+}
+
+/// Validates a Bridge, and returns a mistake in its limits, fee or allow-list separately. A typing error there must not prevent
+/// an emergency pause.
+fn validate_leniently(
+    name: &BridgeName,
+    object: &v1alpha1::Bridge,
+) -> anyhow::Result<(ValidatedBridge, Option<String>)> {
+    let mistake = match validate(name, object) {
+        Ok(declared) => return Ok((declared, None)),
+        Err(Hold::Pending(it) | Hold::Stalled(it)) => format!("Bridge {name}: {}", it.message),
+    };
+    let mut plain = object.clone();
+    plain.spec.limits = v1alpha1::BridgeLimits {
+        minimum: "1".to_owned(),
+        maximum: None,
+        daily: "1".to_owned(),
+    };
+    plain.spec.withdrawal_fee = None;
+    plain.spec.allow_list = None;
+    let declared = validate(name, &plain).map_err(|_| anyhow!("{mistake}"))?;
+    Ok((declared, Some(mistake)))
 }
 
 impl BridgeContext {
@@ -81,8 +109,7 @@ impl BridgeContext {
             observation.edition == Cryptography::Standard,
             "the SM edition can have no bridge: its contracts need Keccak and secp256k1"
         );
-        let declared = validate(name, object)
-            .map_err(|(Hold::Pending(it) | Hold::Stalled(it))| anyhow!("Bridge {name}: {}", it.message))?;
+        let (declared, mistake) = validate_leniently(name, object)?;
 
         let recorded = observation.status(&ObjectRef::Bridge(name.clone()));
         let reported = recorded.into_iter().flat_map(|it| &it.facts.signers);
@@ -96,6 +123,11 @@ impl BridgeContext {
         let status = NamespaceStatus::of(&observation);
         let state = status.bridges.iter().find(|it| it.name == *name);
         let stop = state.map(|it| it.verdict).filter(|it| it.is_stop());
+        let hazard = declared.groups().find_map(|name| {
+            let group = status.groups.iter().find(|it| it.name.as_ref() == Some(name));
+            let initial = || Some(Shares::of_genesis(&manifests.groups.get(name)?.spec.genesis, manifests).tolerance());
+            group_hazard(name, &group.and_then(|it| it.tolerance.clone()).or_else(initial)?)
+        });
         let foreign = match (&declared.foreign, &choice.foreign_url) {
             (Foreign::Group(group, _), _) => group_client(backend, &status, group).await?,
             (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
@@ -114,17 +146,23 @@ impl BridgeContext {
             accounts,
             clients: Sides { foreign, home },
             program,
-            stop,
+            // Agents that are down cannot report that the group is unsafe.
+            stop: stop.or_else(|| hazard.as_ref().map(|_| BridgeVerdict::Stopped)),
+            hazard,
+            mistake,
         })
     }
 
     /// Returns the settings in the Bridge's manifest, completed with the account of each agency that signs transfers.
-    /// Fails if an account is not known yet.
+    /// Like the agents, it asks for a pause while a group is unsafe. Fails if a setting is invalid or an account is not known yet.
     pub(super) fn settings(&self) -> anyhow::Result<Settings> {
+        if let Some(mistake) = &self.mistake {
+            bail!("{mistake}");
+        }
         let signer = |agency: String| {
             let account = *self.accounts.get(&agency).with_context(|| {
                 format!(
-                    "the account of {agency}'s agent is not known; apply the Bridge first, and see `{} status`",
+                    "the account of {agency}'s agent is not known; apply the Bridge, or see with `{} doctor` why it is refused",
                     self.program
                 )
             })?;
@@ -133,23 +171,35 @@ impl BridgeContext {
         let signers = self.declared.signers.keys().map(ToString::to_string).map(signer);
         Ok(Settings {
             signers: signers.collect::<Result<_, _>>()?,
+            paused: self.declared.settings.paused || self.hazard.is_some(),
             ..self.declared.settings.clone()
         })
     }
 
-    /// Verifies the deployed contracts and returns a handle to them. The verification keeps tokens from being sent to
-    /// an arbitrary address that somebody put in a manifest.
-    pub(super) async fn verified(&self) -> anyhow::Result<Bridge<'_>> {
+    /// Returns the addresses that follow from the manifest, without a check. Fails if the bridge is not deployed.
+    pub(super) fn deployment(&self) -> anyhow::Result<Deployment> {
         let name = &self.declared.name;
         let program = self.program;
         let founders = self.declared.contracts;
         let founders =
             founders.with_context(|| format!("Bridge {name} has no spec.contracts; run `{program} bridge deploy`"))?;
         let chain_ids = Sides::from_fn(|side| self.clients[side].chain_id());
-        let opened = Bridge::open(&self.clients, Deployment::new(self.declared.token, chain_ids, founders));
-        Box::pin(opened)
+        Ok(Deployment::new(self.declared.token, chain_ids, founders))
+    }
+
+    /// Verifies the deployed contracts and returns a handle to them. The verification keeps tokens from being sent to
+    /// an arbitrary address that somebody put in a manifest.
+    pub(super) async fn verified(&self) -> anyhow::Result<Bridge<'_>> {
+        Box::pin(Bridge::open(&self.clients, self.deployment()?))
             .await
-            .with_context(|| format!("check the contracts of Bridge {name}"))
+            .with_context(|| format!("check the contracts of Bridge {}", self.declared.name))
+    }
+
+    /// Returns a handle for commands that send no tokens, and must work when the contracts fail their verification.
+    pub(super) async fn unverified(&self) -> anyhow::Result<Bridge<'_>> {
+        Box::pin(Bridge::open_unverified(&self.clients, self.deployment()?))
+            .await
+            .with_context(|| format!("read the contracts of Bridge {}", self.declared.name))
     }
 
     pub(super) const fn finality(&self, side: Side) -> Finality {
@@ -161,7 +211,7 @@ impl BridgeContext {
 }
 
 /// Creates a JSON-RPC client for `group` that uses the responding nodes of this namespace, trying the most up-to-date
-/// member first. Fails if no node responds.
+/// member first. If no node responds, its requests fail, so that a command can still act on the other chain.
 async fn group_client(
     backend: &Arc<dyn Backend>,
     status: &NamespaceStatus,
@@ -172,11 +222,10 @@ async fn group_client(
         .hosts(genesis.group_id)
         .filter(|(_, it)| it.height.is_some())
         .collect();
-    ensure!(
-        !hosts.is_empty(),
-        "no member of Group {group} in {} answers",
-        status.namespace
-    );
+    if hosts.is_empty() {
+        let silent = SilentGroup(format!("Group {group} in {}", status.namespace));
+        return Ok(Client::new(genesis.evm_chain_id, vec![Box::new(silent)]));
+    }
     hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
     let transports = hosts.into_iter().map(|(node, _)| -> Box<dyn Transport> {
         Box::new(Member {
@@ -187,6 +236,21 @@ async fn group_client(
         })
     });
     Ok(Client::new(genesis.evm_chain_id, transports.collect()))
+}
+
+/// The transport for a group of which no member answers. It holds the group's description.
+struct SilentGroup(String);
+
+impl Transport for SilentGroup {
+    fn name(&self) -> &str {
+        &self.0
+    }
+
+    fn post<'a>(&'a self, _: &'a Value) -> BoxFuture<'a, Result<Value, Error>> {
+        let endpoint = self.0.clone();
+        let why = "none of its members answers".to_owned();
+        Box::pin(async { Err(Error::Unreachable { endpoint, why }) })
+    }
 }
 
 struct Member {
@@ -213,5 +277,28 @@ impl Transport for Member {
             let endpoint = self.name.clone();
             Err(Error::Unreachable { endpoint, why })
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn mistake_in_the_limits_does_not_hide_the_bridge() {
+        let validate = |threshold: u8, daily: &str| {
+            let spec = json!({
+                "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "urls"},
+                "token": {"address": Address::repeat_byte(1)}, "signers": [{"agency": "a"}, {"agency": "b"}],
+                "threshold": threshold, "limits": {"minimum": "1000", "daily": daily},
+            });
+            let object = v1alpha1::Bridge::new("rlc", serde_json::from_value(spec).unwrap());
+            validate_leniently(&BridgeName::new("rlc").unwrap(), &object).map(|(_, mistake)| mistake)
+        };
+        assert_eq!(validate(2, "1000").unwrap(), None);
+        assert!(validate(2, "10").unwrap().unwrap().contains("spec.limits.daily"));
+        assert!(validate(3, "1000").is_err());
     }
 }

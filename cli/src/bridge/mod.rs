@@ -7,6 +7,7 @@
 pub mod amount;
 mod closure;
 mod context;
+mod proposal;
 mod status;
 mod transfer;
 
@@ -18,7 +19,7 @@ use althing_bridge::{Artifacts, Key, Party};
 use althing_bridge_types::{Side, Sides, is_mistyped};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::KeyPurpose;
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
@@ -64,11 +65,20 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
+    /// Print a transaction of the agencies' Safe, which they then sign without their agents
+    Propose {
+        #[command(subcommand)]
+        action: proposal::Action,
+    },
+    /// Show what a proposal does; with --as or --key, add a signature to its file
+    Sign(proposal::SignArgs),
+    /// Execute a proposal that has enough signatures
+    Execute(proposal::ExecuteArgs),
 }
 
 #[derive(Debug, Args)]
 struct TransferArgs {
-    /// The number of tokens to transfer, such as 1.5
+    /// The number of tokens to transfer, such as 1.5, or `all` for the whole balance less the fee
     amount: String,
     /// The key of the account that has the tokens: PEM, a keystore or hex digits
     #[arg(long, value_name = "FILE")]
@@ -93,6 +103,9 @@ pub async fn run(backend: Arc<dyn Backend>, options: &Options, format: Format) -
             transaction: Some(hash),
         } => Box::pin(transfer::show(&context, *hash, format)).await,
         Command::Deliver { transaction, key } => Box::pin(transfer::deliver(&context, *transaction, key, format)).await,
+        Command::Propose { action } => Box::pin(proposal::propose(&context, action)).await,
+        Command::Sign(args) => Box::pin(proposal::sign(&*backend, &context, args, format)).await,
+        Command::Execute(args) => Box::pin(proposal::execute(&*backend, &context, args, format)).await,
     }?;
     Ok(true)
 }
@@ -110,6 +123,9 @@ async fn deploy(
         "Bridge {name} has spec.contracts already; `{} bridge status` checks them",
         context.program
     );
+    if let Some(hazard) = &context.hazard {
+        bail!("Bridge {name} is not deployed: {hazard}");
+    }
     let settings = context.settings()?;
     let artifacts = Artifacts::find()?;
     let foreign = read_key(key)?;

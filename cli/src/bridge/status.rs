@@ -40,9 +40,9 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
             json!({
                 "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
-                "limits": set.limits, "leftToday": set.limits.per_day.map(|_| sums.left),
+                "limits": set.limits, "fee": set.fee, "leftToday": sums.left,
                 "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "epoch": set.epoch,
-                "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe_nonce,
+                "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe.nonce,
             })
         });
         let signers = coins
@@ -55,7 +55,7 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
         }));
     }
 
-    let tokens = |units: Option<U256>| or_dash(units.map(|it| amount::of(&settings.home.token, it)));
+    let tokens = |units: U256| amount::of(&settings.home.token, units);
     let mut table = Table::new(&["", "FOREIGN CHAIN", "GROUP"]);
     let mut row = |name: &str, cell: &dyn Fn(Side) -> String| {
         table.row(vec![name.to_owned(), cell(Side::Foreign), cell(Side::Home)])
@@ -68,14 +68,13 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     row("token", &|it| deployment.token_on(it).to_string());
     row("router", &|it| deployment.sides[it].router.to_string());
     row("Safe", &|it| deployment.sides[it].safe.to_string());
-    row("locked, minted", &|it| tokens(Some(amounts[it].held)));
+    row("locked, minted", &|it| tokens(amounts[it].held));
     row("transfers begun", &|it| amounts[it].sent.to_string());
     row("minimum", &|it| tokens(settings[it].limits.minimum));
-    row("maximum", &|it| tokens(settings[it].limits.per_transfer));
-    row("daily limit", &|it| tokens(settings[it].limits.per_day));
-    row("left of it", &|it| {
-        tokens(settings[it].limits.per_day.map(|_| amounts[it].left))
-    });
+    row("maximum", &|it| tokens(settings[it].limits.maximum));
+    row("daily limit", &|it| tokens(settings[it].limits.daily));
+    row("left of it", &|it| tokens(amounts[it].left));
+    row("fee", &|it| amount::fee(&settings.home.token, settings[it].fee));
     row("on the allow-list", &|it| {
         or_dash(settings[it].restricted.then_some(settings[it].listed.len()))
     });
@@ -86,7 +85,7 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
         let first = &settings[it].founding;
         format!("{} of {}", first.threshold, first.accounts.len())
     });
-    row("changes so far", &|it| settings[it].safe_nonce.to_string());
+    row("changes so far", &|it| settings[it].safe.nonce.to_string());
 
     let mut signers = Table::new(&["AGENCY", "ACCOUNT", "SIGNS", "FOUNDER", "FOREIGN COINS"]);
     let mut add = |agency: &str, account: &Address, coins: Option<U256>| {
@@ -100,7 +99,7 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     }
     let on_chain = [&settings.foreign, &settings.home].into_iter();
     let on_chain: std::collections::BTreeSet<_> = on_chain
-        .flat_map(|it| it.validators.iter().chain(&it.owners).chain(&it.founding.accounts))
+        .flat_map(|it| it.validators.iter().chain(&it.safe.owners).chain(&it.founding.accounts))
         .collect();
     for stranger in on_chain
         .into_iter()

@@ -39,14 +39,21 @@ pub(super) async fn begin(
     let mut bridge = context.verified().await?;
     let token = &bridge.settings.home.token;
     let account = key.address();
-    let units = amount::parse(&args.amount, token.decimals)?;
     let recipient = args.to.unwrap_or(account);
     let held = bridge.balance(origin, account).await?;
-    ensure!(
-        held >= units,
-        "{account} has only {} on {origin}",
-        amount::of(token, held)
-    );
+    let units = match args.amount.as_str() {
+        "all" => bridge.settings[origin].fee.largest_amount(held),
+        text => amount::parse(text, token.decimals)?,
+    };
+    let fee = bridge.settings[origin].fee.of(units);
+    if held < units.saturating_add(fee) {
+        let on_top = (!fee.is_zero()).then(|| format!(", and the fee of {} comes on top", amount::of(token, fee)));
+        bail!(
+            "{account} has only {} on {origin}{}",
+            amount::of(token, held),
+            on_top.unwrap_or_default()
+        );
+    }
     let refused = || format!("the {} is refused", origin.transfer());
     if let Some(closure) = Closure::find(context, &bridge).await? {
         bail!("{}: {}", refused(), closure.reason(context.program));
@@ -65,8 +72,10 @@ pub(super) async fn begin(
         .with_context(refused)?;
     let mut progress = Progress::new();
     let program = context.program;
+    let paid = (!fee.is_zero()).then(|| format!(", for a fee of {}", amount::of(token, fee)));
+    let paid = paid.unwrap_or_default();
     progress.done(&format!(
-        "Sent. It continues without this command; to follow it: {program} bridge status {hash}"
+        "Sent{paid}. It continues without this command; to follow it: {program} bridge status {hash}"
     ));
     client.confirm(hash).await?;
     let begun = Instant::now();
@@ -85,7 +94,7 @@ pub(super) async fn begin(
         }
         // The receipt is read each time: a reorganisation can give the transfer another nonce.
         match find_transfers(context, &bridge, origin, hash).await {
-            Ok(Some(seen)) if args.no_wait || seen.transfers.iter().all(|it| it.stage == Stage::Delivered) => {
+            Ok(Some(seen)) if args.no_wait || seen.transfers.iter().all(|it| it.stage.has_ended()) => {
                 progress.finish();
                 return print(&bridge, &seen, format);
             }
@@ -123,7 +132,7 @@ async fn approve(bridge: &Bridge<'_>, key: &Key, units: U256) -> anyhow::Result<
 }
 
 pub(super) async fn show(context: &BridgeContext, hash: B256, format: Format) -> anyhow::Result<()> {
-    let bridge = context.verified().await?;
+    let bridge = context.unverified().await?;
     let seen = find(context, &bridge, hash).await?;
     print(&bridge, &seen, format)?;
     let waits = |it: &Transfer| matches!(it.stage, Stage::Signing | Stage::Deliverable);
@@ -144,7 +153,7 @@ pub(super) async fn deliver(context: &BridgeContext, hash: B256, key: &Path, for
     let key = read_key(key)?;
     let bridge = context.verified().await?;
     let seen = find(context, &bridge, hash).await?;
-    for transfer in seen.transfers.iter().filter(|it| it.stage != Stage::Delivered) {
+    for transfer in seen.transfers.iter().filter(|it| !it.stage.has_ended()) {
         let Some(data) = transfer.delivery.clone() else {
             let stage = stage(&bridge, &seen, transfer);
             let program = context.program;
@@ -156,6 +165,11 @@ pub(super) async fn deliver(context: &BridgeContext, hash: B256, key: &Path, for
         delivered.with_context(|| format!("deliver on {destination}"))?;
     }
     print(&bridge, &find(context, &bridge, hash).await?, format)
+}
+
+/// Returns the transfers that the transaction `hash` has begun. Fails if it has begun none.
+pub(super) async fn of_transaction(context: &BridgeContext, hash: B256) -> anyhow::Result<Vec<Transfer>> {
+    Ok(find(context, &context.unverified().await?, hash).await?.transfers)
 }
 
 async fn find(context: &BridgeContext, bridge: &Bridge<'_>, hash: B256) -> anyhow::Result<Seen> {
@@ -203,6 +217,7 @@ fn stage_text(transfer: &Transfer, blocks_due: u64, needed: u8, is_paused: bool)
         Stage::Signing => format!("{} of {needed} signatures{pause}", transfer.signers.len()),
         Stage::Deliverable => format!("signed, and waiting for its delivery{pause}"),
         Stage::Delivered => "delivered".to_owned(),
+        Stage::Cancelled => "cancelled by the agencies".to_owned(),
     }
 }
 

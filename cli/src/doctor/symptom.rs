@@ -196,6 +196,7 @@ const fn agent_headline(cause: Cause) -> &'static str {
     match cause {
         Cause::Deficit => "the locked tokens do not cover the wrapped tokens",
         Cause::Unreconciled => "both sides must be reconciled",
+        Cause::UnsafeGroup => "one agency can fork a group of the bridge",
         Cause::WrongContracts => "the contracts are not those of this bridge",
         Cause::BadConfig => "the agent cannot use its files",
         Cause::WrongChain => "the endpoints serve another chain",

@@ -102,7 +102,7 @@ pub(super) fn after_joining(
     };
     let owners = Owners::new(&nodes, &accounts, |node| view.known.agency_name_of(node.as_str()));
     let changes: Vec<_> = entries.into_iter().map(|it| it.request).collect();
-    let change = ToleranceChange::of(chain, &owners, &changes)?;
+    let change = ToleranceChange::of(chain, &owners, &changes, &view.known.bridges_on(group))?;
     Some(explained(
         format!("Once {agency} has joined {group}: {change}."),
         &change.then,

@@ -104,6 +104,8 @@ pub(super) fn of_group(
     let asks = || index.asks.get(name).into_iter().flatten();
     let all: Vec<_> = declared.iter().chain(asks().map(|ask| &ask.entry)).cloned().collect();
     let declared_requests: Vec<_> = declared.iter().map(|entry| entry.request.clone()).collect();
+    let manifests = observation.manifests.as_ref();
+    let bridges = manifests.map(|it| it.bridges_on(name.as_str())).unwrap_or_default();
     let described = open(view, &all).into_iter().map(|change| {
         let is_it = |entry: &althing_operator::governance::Entry| {
             entry.request == change.ballot.request && entry.number_on(&view.governance) == change.ballot.number
@@ -120,7 +122,7 @@ pub(super) fn of_group(
             unverified: index
                 .names()
                 .unverified(&view.governance, &change.ballot.request, &declared_requests),
-            tolerance: ToleranceChange::of(view, owners, std::slice::from_ref(&change.ballot.request)),
+            tolerance: ToleranceChange::of(view, owners, std::slice::from_ref(&change.ballot.request), &bridges),
             ..on_chain(observation, (name, group), view, &change)
         }
     });

@@ -139,6 +139,12 @@ impl BridgeVerdict {
 }
 
 impl BridgeState {
+    /// Returns whether the bridge is deployed, and has the Group `group` on either side.
+    pub fn uses(&self, group: &str) -> bool {
+        let groups = [&self.group, &self.foreign_group].map(Option::as_deref);
+        self.verdict != BridgeVerdict::NotDeployed && groups.contains(&Some(group))
+    }
+
     /// Returns whether none of the namespace's bridge agents (relayers) is known to have a problem. This is always true
     /// before the bridge is deployed, because no agent runs then.
     pub fn is_ready(&self) -> bool {
@@ -164,7 +170,12 @@ impl BridgeState {
     fn judge(&self, best: Option<&Status>, needed: usize, is_recorded_ready: bool) -> BridgeVerdict {
         let mut problems = self.signers.iter().flat_map(|it| &it.problems);
         // These causes are in the state of the chains, so they affect the other agencies' agents too.
-        let is_common = |it: &Problem| matches!(it.cause, Cause::Unreconciled | Cause::WrongContracts);
+        let is_common = |it: &Problem| {
+            matches!(
+                it.cause,
+                Cause::Unreconciled | Cause::UnsafeGroup | Cause::WrongContracts
+            )
+        };
         let suspended = self.count(AgentHealth::Suspended);
         let able = self.signers.len() - self.count(AgentHealth::Halted) - self.count(AgentHealth::Down) - suspended;
         let own = self.own_signers().count() - suspended;

@@ -9,7 +9,7 @@ use althing_cli::backend::{AbiFile, Access, Backend, Inventory, Pending, Running
 use althing_cli::doctor::Finding;
 use althing_cli::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, AgentName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{KeyKind, KeyPurpose};
 use althing_types::genesis::{Cryptography, Genesis};
@@ -122,6 +122,10 @@ impl Backend for FakeBackend {
             let kind = KeyKind::new(KeyPurpose::Account, self.cryptography);
             Ok(PrivateKey::generate(kind, &mut entropy)?)
         })
+    }
+
+    fn agent_key<'a>(&'a self, _: &'a AgentName) -> Pending<'a, PrivateKey> {
+        unreachable!("no test uses this")
     }
 
     fn secret_text<'a>(&'a self, _: &'a str, _: &'a str) -> Pending<'a, String> {

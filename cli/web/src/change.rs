@@ -287,8 +287,10 @@ impl Consequences {
                 },
             ),
         }
+        let bridges = cx.status.bridges.iter().filter(|it| it.uses(&group.label()));
+        let bridges: Vec<_> = bridges.map(|it| it.name.to_string()).collect();
         if let (Some(chain), Some(request)) = (&group.chain, request)
-            && let Some(change) = ToleranceChange::of(chain, &cx.status.owners, std::slice::from_ref(request))
+            && let Some(change) = ToleranceChange::of(chain, &cx.status.owners, std::slice::from_ref(request), &bridges)
         {
             all.sentences.extend(tolerance::describe_change(cx, &change));
         }

@@ -135,6 +135,7 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::Agent { cause } => match cause {
             Cause::Deficit => "锁定的代币不足以覆盖映射代币",
             Cause::Unreconciled => "两条链需要对账",
+            Cause::UnsafeGroup => "单个机构即可控制跨链桥所在的群组",
             Cause::WrongContracts => "合约不属于此跨链桥",
             Cause::BadConfig => "代理无法使用其配置文件",
             Cause::WrongChain => "端点属于另一条链",

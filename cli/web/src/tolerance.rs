@@ -68,6 +68,12 @@ pub(crate) fn describe_change(cx: &Context, change: &ToleranceChange) -> Sentenc
             ),
         ));
     }
+    for name in &change.paused_bridges {
+        sentences.push((
+            Tone::Bad,
+            t!(cx, "The bridge {name} will pause.", "跨链桥 {name} 将暂停。"),
+        ));
+    }
     let mut lost = change.lost();
     // The loss of a veto has a sentence of its own, because it is a risk for the agency that loses it.
     let outvoted = lost.iter().filter(|it| it.powers.contains(&Power::BlockVote));

@@ -51,7 +51,8 @@ const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contra
 )]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeSpec {
-    /// The name of the Group in this namespace that has the wrapped token.
+    /// The name of the Group in this namespace that has the wrapped token. No agency may be able to fork it or to decide
+    /// its votes alone, which takes PBFT or Aura and at least four agencies.
     #[schemars(length(min = 1, max = 40), regex(pattern = NAME))]
     pub group: String,
     /// The other chain of the bridge, on which the original token is locked.
@@ -67,10 +68,16 @@ pub struct BridgeSpec {
     /// alone.
     #[schemars(range(min = 2, max = 32))]
     pub threshold: i32,
-    /// Limits on transferred amounts, each in the token's smallest unit as a quoted decimal number. If unset, any
-    /// amount is accepted.
+    /// Limits on transferred amounts, each in the token's smallest unit as a quoted decimal number.
+    pub limits: BridgeLimits,
+    /// The price of a withdrawal, which its sender pays in wrapped tokens on top of the amount. Defaults to 0.1%.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub limits: Option<BridgeLimits>,
+    pub withdrawal_fee: Option<BridgeFee>,
+    /// The number of deliveries a day for which each agent of this namespace pays gas. Further transfers are still signed,
+    /// and anybody can deliver them. Defaults to 200.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 1_000_000))]
+    pub paid_deliveries_per_day: Option<i32>,
     /// The accounts on the group's chain that may receive wrapped tokens for a deposit on the foreign chain. If unset,
     /// every account may; an empty list allows none. The list does not restrict withdrawals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -196,18 +203,32 @@ pub struct BridgeSigner {
 pub struct BridgeLimits {
     /// The smallest deposit or withdrawal, in the token's smallest unit. It keeps tiny transfers from using up the gas
     /// of the bridge agents (relayers).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
-    pub minimum: Option<String>,
+    pub minimum: String,
     /// The largest deposit or withdrawal, in the token's smallest unit. It defaults to `daily` and must not exceed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
     pub maximum: Option<String>,
     /// The largest total amount that may be sent, and that may be delivered, per day in each direction, in the token's
-    /// smallest unit.
+    /// smallest unit. It bounds the loss from false signatures.
+    #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
+    pub daily: String,
+}
+
+/// The price of a withdrawal. The agencies' Safe on the group collects it.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct BridgeFee {
+    /// The part that every withdrawal pays, in the token's smallest unit as a quoted decimal number. Choose about the price
+    /// of the gas for a delivery. Defaults to none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 38), regex(pattern = AMOUNT))]
-    pub daily: Option<String>,
+    pub flat: Option<String>,
+    /// The part that grows with the amount, in hundredths of a percent. It cannot be 0, because a holder could then use up
+    /// the daily limit at no cost. Defaults to 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1000))]
+    pub basis_points: Option<i32>,
 }
 
 /// The bridge's address on each chain, from which the addresses of all its contracts are derived.

@@ -32,7 +32,7 @@ pub use backup::{
     AzureTarget, BackupSchedule, BackupTarget, ConsortiumBackup, GcsTarget, NodeBackup, S3Target, ServerSideEncryption,
 };
 pub use bridge::{
-    Bridge, BridgeContracts, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSigner, BridgeSignerStatus,
+    Bridge, BridgeContracts, BridgeFee, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSigner, BridgeSignerStatus,
     BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};

@@ -19,6 +19,7 @@ new:
     token: {address: "0x1111111111111111111111111111111111111111"}
     signers: [{agency: agency-a}, {agency: agency-b, account: &account "0x2222222222222222222222222222222222222222"}]
     threshold: 2
+    limits: {minimum: "10", daily: "500"}
 
 objects:
   # One that is there already would need a foreign chain in order to be well.
@@ -87,6 +88,7 @@ values:
     limits.daily: {usual: "1000"}
     limits.maximum: {usual: "100", large: "99999999999999999999999999999999999999"}
     limits.minimum: {usual: "1"}
+    paidDeliveriesPerDay: {usual: 50}
     paused: {usual: true}
     reconciled: {usual: 1}
     "signers[].account": {wrong: *zero, others: *account}
@@ -94,6 +96,8 @@ values:
     "signers[].endpointsSecretName": {usual: own}
     threshold: {large: 3}
     token.address: {wrong: *zero}
+    withdrawalFee.basisPoints: {usual: 25}
+    withdrawalFee.flat: {usual: "5"}
   Consortium:
     backup.recipients: {wrong: [age1nobody]}
     backup.schedule.every: {wrong: often, small: 1s, large: 366d}

@@ -8,8 +8,9 @@ use althing_bridge::abi::Erc20;
 use althing_bridge::state::Bridge;
 use althing_bridge::testing::fund;
 use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
-use althing_e2e::bridge::{Bridged, SUPPLY};
-use althing_e2e::{PATIENCE, binary, repository, run, until};
+use althing_e2e::bridge::{Bridged, SUPPLY, WIDE_LIMITS};
+use althing_e2e::{PATIENCE, Page, binary, repository, run, until};
+use althing_governance::fisco_abi::{LIFE_CYCLE, LifeCycle};
 use althing_local_edge::LocalView;
 use althing_operator::name::Namespace;
 use serde_json::{Value, json};
@@ -27,12 +28,16 @@ async fn transfer(bridged: &Bridged, words: &str) -> Transfer {
 #[tokio::test(flavor = "multi_thread")]
 async fn tokens_are_deposited_and_withdrawn() {
     let _room = room::enter().await;
-    let bridged = Bridged::start("  limits: {maximum: \"5000000000\"}\n").await.unwrap();
+    let bridged = Bridged::start(&WIDE_LIMITS.replace("daily", "maximum: \"5000000000\", daily"))
+        .await
+        .unwrap();
     let user = bridged.user.address();
     let refusal = bridged.command("deposit 6 --key KEY").await.unwrap_err().to_string();
     assert!(refusal.contains("above the limit for a transfer"), "{refusal}");
     let said = bridged.command("deposit 2.5 --key KEY").await.unwrap();
     assert_eq!(said, format!("deposit of 2.5 TEST for {user}: delivered\n"));
+    let refusal = bridged.command("withdraw 2.5 --key KEY").await.unwrap_err().to_string();
+    assert!(refusal.contains("the fee of 0.0025 TEST comes on top"), "{refusal}");
     let said = bridged
         .command(&format!("withdraw 1 --key KEY --to {ALICE}"))
         .await
@@ -43,7 +48,7 @@ async fn tokens_are_deposited_and_withdrawn() {
     let balances = [
         (Side::Foreign, user, SUPPLY - 2_500_000_000),
         (Side::Foreign, ALICE, 1_000_000_000),
-        (Side::Home, user, 1_500_000_000),
+        (Side::Home, user, 1_499_000_000),
     ];
     for (side, account, units) in balances {
         assert_eq!(bridge.balance(side, account).await.unwrap(), U256::from(units));
@@ -72,8 +77,8 @@ async fn tokens_are_deposited_and_withdrawn() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_delivers_a_withdrawal_while_the_agents_lack_gas() {
     let _room = room::enter().await;
-    let bridged = Bridged::start("").await.unwrap();
-    transfer(&bridged, "deposit 1 --key KEY").await;
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
+    transfer(&bridged, "deposit 2 --key KEY").await;
     let bridge = Bridge::open(&bridged.clients, bridged.deployment).await.unwrap();
     for agent in &bridge.settings.foreign.validators {
         let emptied = bridged
@@ -82,19 +87,22 @@ async fn a_user_delivers_a_withdrawal_while_the_agents_lack_gas() {
             .request::<Value>("anvil_setBalance", json!([agent, "0x0"]));
         emptied.await.unwrap();
     }
-    let hash = transfer(&bridged, "withdraw 1 --key KEY --no-wait").await.transaction;
+    let hash = transfer(&bridged, "withdraw 1 --key KEY --no-wait")
+        .await
+        .transaction
+        .unwrap();
     let is_signed = || async { transfer(&bridged, &format!("status {hash}")).await.stage == Stage::Deliverable };
     until("the signatures", PATIENCE, is_signed).await.unwrap();
     let delivered = transfer(&bridged, &format!("deliver {hash} --key KEY")).await;
     assert_eq!(delivered.stage, Stage::Delivered);
     let held = bridge.balance(Side::Foreign, bridged.user.address()).await;
-    assert_eq!(held.unwrap(), U256::from(SUPPLY));
+    assert_eq!(held.unwrap(), U256::from(SUPPLY - 1_000_000_000));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn agents_restart_for_another_program_and_for_no_other_cause() {
     let _room = room::enter().await;
-    let bridged = Bridged::start("").await.unwrap();
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
     let consortium = &bridged.consortium;
     let namespace = Namespace::new("default").unwrap();
     let [node, agent] = ["althing-node", PROGRAM].map(|name| {
@@ -119,6 +127,189 @@ async fn agents_restart_for_another_program_and_for_no_other_cause() {
         assert_eq!(program, agent.canonicalize().unwrap());
     }
     assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deployer_cannot_freeze_the_contracts_and_agents_notice_another_manager() {
+    let _room = room::enter().await;
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
+    let contracts = bridged.deployment.sides.home;
+    for (_, target) in contracts.all() {
+        let freeze = Call::new(LIFE_CYCLE, &LifeCycle::freezeCall { target });
+        bridged.clients.home.transact(&bridged.user, &freeze).await.unwrap();
+    }
+    let deposit = transfer(&bridged, "deposit 1 --key KEY").await;
+    assert_eq!(deposit.stage, Stage::Delivered);
+    assert_eq!(
+        transfer(&bridged, "withdraw all --key KEY").await.amount,
+        U256::from(999_000_999)
+    );
+
+    for agency in ["agency-a", "agency-b", "agency-c"] {
+        let mut vote = bridged.consortium.althing().unwrap();
+        vote.args(["console", "--as", agency, "grantContractStatusManager"]);
+        run(vote.args([contracts.router, ALICE].map(|it| it.to_string())), PATIENCE)
+            .await
+            .unwrap();
+    }
+    let refusal = bridged.command("status").await.unwrap_err().to_string();
+    assert!(refusal.contains("instead of only the Safe"), "{refusal}");
+    doctor_says(&bridged, "instead of only the Safe").await;
+    // The commands for an emergency still work.
+    bridged
+        .command(&format!("status {}", deposit.transaction.unwrap()))
+        .await
+        .unwrap();
+    bridged.command("propose call --chain group hook:0x00").await.unwrap();
+    let refusal = bridged.command("propose change").await.unwrap_err().to_string();
+    assert!(refusal.contains("already have the settings"), "{refusal}");
+}
+
+async fn doctor_says(bridged: &Bridged, words: &str) {
+    let says = || async {
+        let output = bridged
+            .consortium
+            .althing()
+            .unwrap()
+            .arg("doctor")
+            .output()
+            .await
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout);
+        said.split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
+    };
+    until(words, 2 * PATIENCE, says).await.unwrap();
+}
+
+/// No `althing up` runs after the votes, so it is the agents that pause and resume.
+#[tokio::test(flavor = "multi_thread")]
+async fn bridge_is_paused_while_a_vote_lets_one_agency_fork_the_group() {
+    let _room = room::enter().await;
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
+    let vote = async |agency: &str, command: &str| {
+        let mut vote = bridged.consortium.althing().unwrap();
+        run(vote.args(["console", "--as", agency, command, "node-3"]), PATIENCE)
+            .await
+            .unwrap()
+    };
+    for (command, is_paused) in [("addObserver", true), ("addSealer", false)] {
+        let said = vote("agency-a", command).await;
+        assert_eq!(said.contains("Bridge test will pause"), is_paused, "{said}");
+        vote("agency-b", command).await;
+        vote("agency-c", command).await;
+        let has_followed = || async {
+            let settings = Bridge::open(&bridged.clients, bridged.deployment)
+                .await
+                .unwrap()
+                .settings;
+            [settings.foreign.paused, settings.home.paused] == [is_paused; 2]
+        };
+        until("the agents to follow the vote", PATIENCE, has_followed)
+            .await
+            .unwrap();
+        if is_paused {
+            doctor_says(&bridged, "alone can fork the group").await;
+            let refusal = bridged.command("propose change").await.unwrap_err().to_string();
+            assert!(
+                refusal.contains("already have the settings"),
+                "it must not resume: {refusal}"
+            );
+        }
+    }
+    let is_open = || async { !bridged.command("status").await.unwrap().contains("refused") };
+    until("the agents to report", PATIENCE, is_open).await.unwrap();
+    assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
+    let _room = room::enter().await;
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
+    let agents = LocalView::new(&bridged.consortium.state()).agents(&Namespace::new("default").unwrap());
+    for agent in agents.unwrap() {
+        run(
+            Command::new("kill").args(["-KILL", &agent.pid.unwrap().to_string()]),
+            PATIENCE,
+        )
+        .await
+        .unwrap();
+    }
+    // The commands send no deposit while the agents are down, but the contracts accept one.
+    let deployment = bridged.deployment;
+    let amount = U256::from(1_500_000_000);
+    let spender = deployment.sides.foreign.router;
+    let foreign = &bridged.clients.foreign;
+    let approval = Call::new(deployment.token, &Erc20::approveCall { spender, amount });
+    foreign.transact(&bridged.user, &approval).await.unwrap();
+    let deposit = deployment.transfer(Side::Foreign, ALICE, amount);
+    let hash = foreign
+        .transact(&bridged.user, &deposit)
+        .await
+        .unwrap()
+        .transaction_hash;
+
+    let page = Page::read("operations/bridge-emergency.md").unwrap();
+    let follow = async |section: &str| {
+        let commands = page.section(section).unwrap().blocks("sh").unwrap().concat();
+        let commands = commands
+            .replace("HASH", &hash.to_string())
+            .replace("ADDRESS", &ALICE.to_string());
+        let mut shell = Command::new("bash");
+        let programs = binary("althing").unwrap().parent().unwrap().display().to_string();
+        shell.env("ALTHING_STATE", bridged.consortium.state());
+        shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
+        run(
+            shell
+                .args(["-euc", &commands])
+                .current_dir(bridged.consortium.scratch()),
+            PATIENCE,
+        )
+        .await
+        .unwrap()
+    };
+    let said = follow("## Pause the bridge").await;
+    assert!(
+        said.contains("pause the bridge") && said.contains("2 of 2 signatures (agency-a, agency-b)"),
+        "{said}"
+    );
+    let bridge = Bridge::open(&bridged.clients, deployment).await.unwrap();
+    assert!(bridge.settings.foreign.paused && bridge.settings.home.paused);
+    let replay = format!(
+        "execute {} --key KEY",
+        bridged.consortium.scratch().join("pause.json").display()
+    );
+    let refusal = bridged.command(&replay).await.unwrap_err().to_string();
+    assert!(refusal.contains("already been executed"), "{refusal}");
+
+    let too_early = bridged.command(&format!("propose refund {hash} --to {ALICE}")).await;
+    assert!(too_early.unwrap_err().to_string().contains("propose `cancel` first"));
+    let said = follow("## Return a locked deposit").await;
+    assert!(
+        said.contains(&format!("It was 1.5 TEST for {ALICE}, and is cancelled")),
+        "{said}"
+    );
+    assert_eq!(bridge.balance(Side::Foreign, ALICE).await.unwrap(), amount);
+
+    // The manifest does not ask for a pause, so the agents resume. They never mint the returned deposit.
+    bridged.consortium.up().await.unwrap();
+    let is_open = || async { !bridged.command("status").await.unwrap().contains("refused") };
+    until("the agents to resume", PATIENCE, is_open).await.unwrap();
+    assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
+    assert_eq!(bridge.balance(Side::Home, ALICE).await.unwrap(), U256::ZERO);
+
+    // The lock can still be paused when the group is down.
+    for node in bridged.consortium.members().unwrap() {
+        node.kill().await.unwrap();
+    }
+    let file = bridged.consortium.scratch().join("foreign.json");
+    std::fs::write(&file, bridged.command("propose pause --chain foreign").await.unwrap()).unwrap();
+    for words in ["sign --as agency-a", "sign --as agency-b", "execute --key KEY"] {
+        bridged.command(&format!("{words} {}", file.display())).await.unwrap();
+    }
+    let refusal = foreign
+        .transact(&bridged.user, &deployment.transfer(Side::Foreign, ALICE, U256::ZERO))
+        .await;
+    assert!(refusal.unwrap_err().to_string().contains("paused"));
 }
 
 /// Runs Hyperlane's command line with a registry that has only the two chains.
@@ -154,8 +345,9 @@ async fn hyperlane(bridged: &Bridged, words: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn hyperlanes_command_line_reads_the_bridge_and_a_delivery() {
     let _room = room::enter().await;
-    let bridged = Bridged::start("").await.unwrap();
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
     let Transfer { id, transaction, .. } = transfer(&bridged, "deposit 1 --key KEY").await;
+    let transaction = transaction.unwrap();
     let said = hyperlane(&bridged, &format!("status --origin foreign --dispatchTx {transaction}")).await;
     assert!(said.contains(&format!("Message {id} was delivered")), "{said}");
 

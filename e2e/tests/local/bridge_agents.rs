@@ -322,7 +322,8 @@ async fn a_token_crosses_between_two_groups() {
     scene.transfer(Side::Home, ALICE, 400).await;
     scene.completes(1, 1).await;
     assert_eq!(scene.balance(Side::Foreign, ALICE).await, 400);
-    assert_eq!(scene.balance(Side::Home, scene.user.address()).await, 600);
+    // The fee is 1.
+    assert_eq!(scene.balance(Side::Home, scene.user.address()).await, 599);
 }
 
 /// Prints the time of a deposit, that of 1,000, and an agent's memory.

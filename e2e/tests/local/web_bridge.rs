@@ -26,8 +26,9 @@ async fn wallet(browser: &mut Browser, code: &str) -> Value {
 async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
     let _room = room::enter().await;
     let user = althing_bridge::testing::key("user").unwrap().address();
-    let fields =
-        format!("  limits: {{maximum: \"50000000000\", daily: \"900000000000\"}}\n  allowList: [\"{user}\"]\n");
+    let fields = format!(
+        "  limits: {{minimum: \"1\", maximum: \"50000000000\", daily: \"900000000000\"}}\n  allowList: [\"{user}\"]\n"
+    );
     let bridged = Bridged::start(&fields).await.unwrap();
     let bridge = Bridge::open(&bridged.clients, bridged.deployment).await.unwrap();
     let mut browser = Browser::start(&bridged.consortium).await.unwrap();
@@ -72,7 +73,7 @@ async fn a_wallet_deposits_withdraws_and_delivers_by_hand() {
         emptied.await.unwrap();
     }
     browser.click("[value=withdraw]").await.unwrap();
-    send(&mut browser, "13", "", "less than 13 TEST on group-1").await;
+    send(&mut browser, "13", "", "less than 13.013 TEST on group-1").await;
     send(&mut browser, "2", "", "on their way").await;
     assert_eq!(wallet(&mut browser, "return wallet.added.length").await, 1);
     browser.sees("#transfers", "2 of 2 signatures").await.unwrap();

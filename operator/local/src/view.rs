@@ -120,10 +120,14 @@ impl LocalView {
     /// Reads the private key with which an agency signs votes and other governance transactions. Fails if it is missing
     /// or malformed.
     pub fn governance_key(&self, namespace: &Namespace, agency: &AgencyName) -> Result<PrivateKey, LocalError> {
-        let identity = Identity::Governance(agency.clone());
-        let pem = apply::private_key(self.layout(), namespace, &identity)?;
+        self.private_key(namespace, &Identity::Governance(agency.clone()))
+    }
+
+    /// Reads the private key of an identity, such as an agency's governance account. Fails if it is missing or malformed.
+    pub fn private_key(&self, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
+        let pem = apply::private_key(self.layout(), namespace, identity)?;
         PrivateKey::read(identity.purpose(), &pem, None).map_err(|error| LocalError::Malformed {
-            path: self.layout().key(namespace, &identity),
+            path: self.layout().key(namespace, identity),
             why: error.to_string(),
         })
     }

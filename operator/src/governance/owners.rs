@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_bridge_types::KnownOwners;
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
@@ -27,6 +28,19 @@ impl Owners {
         Self {
             nodes: undisputed(nodes.iter().filter_map(|(name, id)| Some((*id, agency_of(name)?)))),
             accounts: undisputed(accounts.iter().map(|(name, account)| (*account, name.as_str()))),
+        }
+    }
+
+    /// Returns the nodes and accounts whose owner is known, for the configuration of a bridge's agent.
+    pub fn known(&self) -> KnownOwners {
+        fn known<K: Copy + Ord>(all: &BTreeMap<K, Owner>) -> BTreeMap<K, String> {
+            all.iter()
+                .filter_map(|(key, owner)| Some((*key, owner.clone()?)))
+                .collect()
+        }
+        KnownOwners {
+            nodes: known(&self.nodes),
+            seats: known(&self.accounts),
         }
     }
 

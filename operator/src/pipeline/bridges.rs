@@ -8,6 +8,7 @@ use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 use super::outcomes::Outcomes;
 use crate::controller::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
 use crate::controller::{Context, Hold, Outcome, inherited};
+use crate::governance::tolerance::Shares;
 use crate::name::{AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::KeyOrder;
 use crate::plan::agent::{AGENTS_MAX, Agents};
@@ -23,13 +24,30 @@ impl Outcomes {
             let group = ctx.manifests.groups.get(name);
             group.is_some_and(|group| self.node_takes_part(ctx, node, name, group))
         };
-        let known = BridgeDependencies {
-            groups: &self.groups,
-            takes_part: &takes_part,
-        };
+        let owners = self.owners();
         let mut available = AGENTS_MAX;
         let mut plan = |name: &BridgeName, object: &Bridge| {
             check_contracts_stay(ctx, name, object)?;
+            let tolerance = |group: &GroupName| {
+                let current = self
+                    .chain_view(ctx, group)
+                    .map(|it| Shares::of_chain(&it.governance, &owners).tolerance());
+                let recorded = || ctx.facts(&ObjectRef::Group(group.clone()))?.tolerance.clone();
+                // A group that has a bridge's contracts may have changed since its genesis. The agents check its sealers too.
+                let genesis = ctx
+                    .manifests
+                    .groups
+                    .get(group)
+                    .filter(|_| object.spec.contracts.is_none());
+                let initial = || Some(Shares::of_genesis(&genesis?.spec.genesis, ctx.manifests).tolerance());
+                current.or_else(recorded).or_else(initial)
+            };
+            let known = BridgeDependencies {
+                groups: &self.groups,
+                takes_part: &takes_part,
+                tolerance: &tolerance,
+                owners: &owners,
+            };
             let mut keys = vec![];
             let facts = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
             available = available.checked_sub(facts.own.len()).ok_or_else(|| {

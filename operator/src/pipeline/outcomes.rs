@@ -12,6 +12,7 @@ use crate::controller::consortium::{self, ChainFacts};
 use crate::controller::group::{self, GroupFacts};
 use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome, backup, inherited};
+use crate::governance::tolerance::Owners;
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName};
 use crate::status::{ObjectRef, Reason};
 
@@ -75,6 +76,12 @@ impl Outcomes {
         outcomes.hold_unsaved_groups(ctx, orders);
         outcomes.bridges = outcomes.plan_bridges(ctx, &mut orders.keys);
         outcomes
+    }
+
+    /// Returns the agencies to which the known nodeIDs and governance accounts belong.
+    pub(crate) fn owners(&self) -> Owners {
+        let agency_of = |node: &NodeName| Some(self.validated_nodes.get(node)?.agency.as_str());
+        Owners::new(&self.node_ids, &self.accounts, agency_of)
     }
 }
 

@@ -139,6 +139,8 @@ pub enum Reason {
     Deficit,
     /// One of a bridge's chains has lost final blocks, and the agencies have not yet reconciled the two chains.
     Unreconciled,
+    /// One agency can fork a group of a bridge, or decide its votes.
+    UnsafeGroup,
     /// `spec.contracts` does not lead to this bridge's contracts.
     WrongContracts,
     /// A bridge agent's RPC endpoints are missing or malformed, or serve another chain.
@@ -242,6 +244,7 @@ impl Reason {
             Self::NotPermitted => "NotPermitted",
             Self::Deficit => "Deficit",
             Self::Unreconciled => "Unreconciled",
+            Self::UnsafeGroup => "UnsafeGroup",
             Self::WrongContracts => "WrongContracts",
             Self::WrongEndpoints => "WrongEndpoints",
             Self::EndpointsFail => "EndpointsFail",

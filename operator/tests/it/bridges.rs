@@ -1,7 +1,7 @@
 //! Bridges: keys, agents and conditions.
 
 use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
-use althing_crds::v1alpha1::Bridge;
+use althing_crds::v1alpha1::{AgencyTolerance, Bridge};
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgentName, BridgeName};
 use althing_operator::plan::agent::{AgentReport, InForce, ObservedAgent};
@@ -12,10 +12,13 @@ use serde_json::{Value, json};
 
 use crate::support::{MemoryEdge, changed, edition, now};
 
-/// The sample, in which each of three agencies has a node in `group-1`.
+/// The sample, in which each agency has one sealer and one seat in `group-1`. `group-2` is not safe for a bridge.
 fn sample() -> Manifests {
     changed(&crate::support::sample(), "trade", |it| {
+        it.nodes.get_mut("node-1").unwrap().spec.agency = "agency-d".to_owned();
         it.nodes.get_mut("node-2").unwrap().spec.agency = "agency-c".to_owned();
+        let committee = json!({"seats": signers("abcd"), "threshold": 50});
+        it.groups.get_mut("group-1").unwrap().spec.genesis.committee = serde_json::from_value(committee).unwrap();
     })
 }
 
@@ -43,6 +46,7 @@ fn with_bridge(fields: Value) -> Manifests {
     let mut spec = json!({
         "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
         "signers": signers("abc"), "threshold": 2, "contracts": {"foreign": address("2"), "home": address("3")},
+        "limits": {"minimum": "1", "daily": "1000"},
     });
     spec.as_object_mut()
         .unwrap()
@@ -117,6 +121,77 @@ fn accounts_are_known_before_the_deployment() {
 }
 
 #[test]
+fn bridge_is_refused_where_one_agency_controls_a_group() {
+    if edition() == Cryptography::Sm {
+        return;
+    }
+    let undeployed = with_bridge(json!({"contracts": null}));
+    let with_genesis = |field: &str, value: Value| {
+        changed(&undeployed, "trade", |it| {
+            let genesis = &mut it.groups.get_mut("group-1").unwrap().spec.genesis;
+            let mut fields = json!(genesis);
+            fields[field] = value;
+            *genesis = serde_json::from_value(fields).unwrap();
+        })
+    };
+    for (all, words) in [
+        (
+            with_genesis("consensus", json!({"type": "Raft"})),
+            "alone can fork the ledger",
+        ),
+        (
+            with_genesis("sealers", json!(["node-0", "node-1", "node-2"])),
+            "alone can fork the ledger",
+        ),
+        (
+            with_genesis("committee", json!({"seats": signers("a"), "threshold": 50})),
+            "agency-a alone can decide a vote",
+        ),
+        (with_genesis("committee", Value::Null), "there is no committee"),
+        (
+            with_bridge(json!({"contracts": null, "foreign": {"group": "group-2"}})),
+            "in Group group-2",
+        ),
+    ] {
+        let mut edge = MemoryEdge::default();
+        let plan = edge.converge(&all, "trade", now()).1;
+        assert_eq!(ready(&plan).reason, Reason::UnsafeGroup, "{words}");
+        assert!(ready(&plan).message.contains(words), "{:?}", ready(&plan));
+        assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
+    }
+}
+
+#[test]
+fn deployed_bridge_keeps_its_agents_and_is_reported_once_one_agency_decides_votes() {
+    let Some(mut edge) = working(3) else { return };
+    let config = |plan: &NamespacePlan| plan.desired.agents[&agent('a')].clone().unwrap().config;
+    let before = config(&apply(&mut edge, json!({})));
+    let owners = before.chains.home.owners.as_ref().unwrap();
+    assert_eq!((owners.nodes.len(), owners.seats.len()), (6, 4));
+
+    let group = edge
+        .observed
+        .statuses
+        .iter_mut()
+        .find(|it| it.object.name() == "group-1");
+    let alone = serde_json::from_value(json!([{"agency": "agency-a", "powers": ["DecideVote"]}])).unwrap();
+    group.unwrap().facts.tolerance = Some(AgencyTolerance {
+        alone,
+        has_committee: true,
+        ..AgencyTolerance::default()
+    });
+    let plan = edge.plan(&with_bridge(json!({})), "trade", now());
+    // The agents pause by themselves, so that neither the pause nor its end depends on the operator.
+    assert_eq!(config(&plan), before);
+    assert!(status(&plan).is(ConditionType::Stalled));
+    assert!(
+        ready(&plan).message.starts_with("the bridge must pause"),
+        "{:?}",
+        ready(&plan)
+    );
+}
+
+#[test]
 fn agent_asks_only_the_nodes_of_its_agency() {
     let Some(mut edge) = working(3) else { return };
     let plan = apply(&mut edge, json!({}));
@@ -155,7 +230,11 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
             json!({"allowList": ["0x607F4C5BB672230e8672085532f7e901544a7376"]}),
             "checksum",
         ),
-        (json!({"limits": {"maximum": "9", "daily": "8"}}), "at least 9"),
+        (
+            json!({"limits": {"minimum": "1", "maximum": "9", "daily": "8"}}),
+            "at least 9",
+        ),
+        (json!({"withdrawalFee": {"basisPoints": 0}}), "1 to 1000"),
         (
             json!({"foreign": {"group": "group-2", "chainId": 1}}),
             "that of Group group-2",

@@ -67,6 +67,11 @@ impl Endpoints {
         self.all.iter().filter_map(|it| Some(it.fault.as_ref()?.1.as_str()))
     }
 
+    /// Returns the client of one usable endpoint, for answers on which no decision depends.
+    pub(super) fn any(&self) -> Option<&Client> {
+        self.usable().first().map(|at| &self.all[*at].client)
+    }
+
     /// Returns the indexes of the endpoints to query, by descending block height. Recently faulty endpoints are left
     /// out unless too few would remain.
     fn usable(&self) -> Vec<usize> {

@@ -1,57 +1,56 @@
-//! Reads the bridge's events and contract state from one endpoint of a chain. Reads refer to explicit block numbers, so
+//! Reads the bridge's records, contract state and published signatures from one endpoint of a chain. Reads refer to explicit block numbers, so
 //! that the answers of several endpoints can be compared.
 
 use alloy_primitives::{Address, B256, U256};
-use alloy_sol_types::{SolEvent, sol};
-use althing_bridge_types::Side;
+use alloy_sol_types::{SolCall, SolEvent};
+use althing_bridge_types::{Side, Transfer};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::endpoints::Failure;
 use crate::abi::{Call, Hook, Mailbox, Safe};
-use crate::agent::reading::{BlockId, Events, Reading, Sent, Snapshot};
+use crate::agent::reading::{Arrival, BlockId, GroupState, Position, Reading, Sent, Snapshot};
 use crate::deployment::Deployment;
-use crate::rpc::{Block, Client, Error, Filter, Log};
+use crate::group;
+use crate::rpc::{Block, Client, Error, Filter};
 use crate::settings::OnChain;
 use crate::state::held;
-use crate::verify::{VerifyError, verify};
+use crate::verify::{VerifyError, check_block_number, verify};
 
-/// The address of a group's governance contract, which emits the `Recovered` event when the group is restarted after
-/// losing its quorum. Other chains have no events at this address.
-const GOVERNANCE: Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
+/// The number of entries that one call reads from a record. That costs under 2 million gas, which every endpoint allows.
+const PAGE: u64 = 256;
+/// The number of entries that one reading takes from each record, so that a failure loses little progress.
+const ENTRIES_MAX: u64 = 8 * PAGE;
 
-sol! {
-    event Recovered(bytes32 indexed id, uint64 height);
-}
-
-/// The result of reading a range of blocks from one endpoint.
+/// The result of reading a chain from one endpoint.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// The blocks were read. The flag is true if the contracts were also verified during this read.
+    /// The chain was read. The flag is true if the contracts were also verified during this read.
     Read(Box<Reading>, bool),
     /// The chain no longer contains the newest block that was read as final.
     Rewound,
+    /// The records contradict what was read earlier from the same blocks.
+    Contradiction,
     /// The contracts failed verification, for the given reason.
     Wrong(String),
 }
 
-/// A request to read a chain's new blocks. It also identifies blocks read earlier, so that a reorganisation is
+/// A request to read a chain at its newest block. It also identifies blocks read earlier, so that a reorganisation is
 /// detected.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request<'a> {
     pub deployment: &'a Deployment,
     pub side: Side,
     pub account: Address,
-    pub first_block: u64,
+    /// The positions after all entries that were read, and after the final ones.
+    pub end: Position,
+    pub final_end: Position,
     pub tip: Option<BlockId>,
     pub anchor: Option<BlockId>,
     /// The cached contract settings as of the previously read block `tip`. `None` forces the contracts to be verified
     /// again.
     pub settings: Option<&'a OnChain>,
     pub head: u64,
-    /// The last block to read: the chain's newest block, or an earlier final block while the bridge agent is catching
-    /// up.
-    pub to: u64,
     pub final_height: u64,
 }
 
@@ -97,19 +96,18 @@ pub(super) async fn check(
 
 impl Request<'_> {
     pub(super) async fn read(&self, client: &Client) -> Result<Outcome, Failure> {
-        let tip = block(client, self.to).await?;
-        let outcome = Box::pin(self.read_up_to(client, tip)).await;
+        let tip = block(client, self.head).await?;
+        let outcome = Box::pin(self.read_at(client, tip)).await;
         // A reorganisation during the read would mix data from two branches, and could also be the cause of an error.
-        if block(client, self.to).await? != tip {
+        if block(client, self.head).await? != tip {
             return Err(Failure::Moved);
         }
         outcome
     }
 
-    async fn read_up_to(&self, client: &Client, tip: BlockId) -> Result<Outcome, Failure> {
-        let anchored = self.anchor.map_or(0, |anchor| anchor.number);
+    async fn read_at(&self, client: &Client, tip: BlockId) -> Result<Outcome, Failure> {
         let is_extended = match self.tip {
-            Some(old) => old.number >= anchored && has(client, old, self.head).await?,
+            Some(old) => has(client, old, self.head).await?,
             None => false,
         };
         if let Some(anchor) = self.anchor.filter(|_| !is_extended)
@@ -117,45 +115,42 @@ impl Request<'_> {
         {
             return Ok(Outcome::Rewound);
         }
-        let kept = |old: BlockId| {
-            if is_extended {
-                old.number
-            } else {
-                old.number.min(anchored)
-            }
+        let start = if is_extended { self.end } else { self.final_end };
+        let cached = self.unchanged(client, is_extended).await;
+        let settings = match cached {
+            Some(settings) => settings.clone(),
+            None => match check(client, self.deployment, self.side, self.head).await? {
+                Verification::Passed(settings) => *settings,
+                Verification::Failed(fault) => return Ok(Outcome::Wrong(fault)),
+            },
         };
-        let from = self.tip.map_or(0, |old| kept(old) + 1).max(self.first_block);
-
-        // The state comes first, since an endpoint may drop it while the events are read.
+        let hook = self.deployment.sides[self.side].hook;
+        let counts = client.call(hook, &Hook::countsCall, Block::Number(self.head)).await?;
+        if let Err(fault) = check_block_number(self.head, counts.blockNumber) {
+            return Ok(Outcome::Wrong(format!("on {}, {fault}", self.side)));
+        }
+        let new_sent = u64::from(counts.departed).checked_sub(start.sent.into());
+        let (Some(new_sent), Some(new_arrivals)) = (new_sent, counts.arrived.checked_sub(start.arrivals)) else {
+            return Ok(Outcome::Contradiction);
+        };
+        // The state comes first, since an endpoint may drop it while the records are read.
         let mut snapshot = None;
-        let mut is_checked = false;
-        if self.to == self.head {
-            let settings = match self.unchanged(client, is_extended).await {
-                Some(settings) => settings.clone(),
-                None => match check(client, self.deployment, self.side, self.to).await? {
-                    Verification::Passed(settings) => {
-                        is_checked = true;
-                        *settings
-                    }
-                    Verification::Failed(fault) => return Ok(Outcome::Wrong(fault)),
-                },
-            };
+        if new_sent.max(new_arrivals) <= ENTRIES_MAX {
             snapshot = Some(self.snapshot(client, settings).await?);
         }
-        let has_epochs = snapshot.as_ref().is_none_or(|it| it.settings.epoch > 0);
-        let last_final = if self.final_height < self.to {
-            block(client, self.final_height).await?
-        } else {
-            tip
-        };
         let reading = Reading {
-            from,
             tip,
-            last_final,
-            events: self.events(client, from, has_epochs).await?,
+            last_final: if self.final_height < self.head {
+                block(client, self.final_height).await?
+            } else {
+                tip
+            },
+            start,
+            sent: self.departures(client, start.sent, new_sent).await?,
+            arrivals: self.arrivals(client, start.arrivals, new_arrivals).await?,
             snapshot,
         };
-        Ok(Outcome::Read(Box::new(reading), is_checked))
+        Ok(Outcome::Read(Box::new(reading), cached.is_none()))
     }
 
     /// Returns the cached contract settings if they are still current: the chain was only extended and the nonce of the
@@ -164,69 +159,93 @@ impl Request<'_> {
     async fn unchanged(&self, client: &Client, is_extended: bool) -> Option<&OnChain> {
         let settings = self.settings.filter(|_| is_extended)?;
         let safe = self.deployment.sides[self.side].safe;
-        let nonce = client.call(safe, &Safe::nonceCall, Block::Number(self.to)).await.ok()?;
-        (nonce == U256::from(settings.safe_nonce)).then_some(settings)
+        let nonce = client
+            .call(safe, &Safe::nonceCall, Block::Number(self.head))
+            .await
+            .ok()?;
+        (nonce == U256::from(settings.safe.nonce)).then_some(settings)
     }
 
     async fn snapshot(&self, client: &Client, settings: OnChain) -> Result<Snapshot, Error> {
-        let own = &self.deployment.sides[self.side];
-        let at = Block::Number(self.to);
-        let held = held(client, self.deployment, self.side, at).await?;
-        let left = match settings.limits.per_day {
-            Some(_) => client.call(own.hook, &Hook::leftCall, at).await?.toArrive,
-            None => U256::MAX,
-        };
+        let hook = self.deployment.sides[self.side].hook;
+        let at = Block::Number(self.head);
         Ok(Snapshot {
             settings,
-            sent: client.call(own.mailbox, &Mailbox::nonceCall, at).await?,
-            held,
-            left,
+            held: held(client, self.deployment, self.side, at).await?,
+            left: client.call(hook, &Hook::leftCall, at).await?.toArrive,
             balance: client.request("eth_getBalance", json!([self.account, at])).await?,
             nonce: client.nonce(self.account, at).await?,
+            group: group::governance(client, at).await?.map(GroupState::from),
         })
     }
 
-    async fn events(&self, client: &Client, from: u64, has_epochs: bool) -> Result<Events, Error> {
-        let own = &self.deployment.sides[self.side];
-        let transfers = vec![Mailbox::Dispatch::SIGNATURE_HASH, Mailbox::ProcessId::SIGNATURE_HASH];
-        let mut sources = vec![(own.mailbox, transfers), (GOVERNANCE, vec![Recovered::SIGNATURE_HASH])];
-        sources.extend(has_epochs.then(|| (own.hook, vec![Hook::EraBegan::SIGNATURE_HASH])));
-        let mut events = Events::default();
-        for (address, kinds) in sources {
-            let topics = vec![kinds];
-            let filter = Filter { address, topics };
-            let mut next = from;
-            while next <= self.to {
-                let (logs, last) = client.logs(&filter, next, self.to).await?;
-                let asked = logs.iter().filter(|log| (next..=last).contains(&log.block_number.to()));
-                asked.for_each(|log| self.note(log, &mut events));
-                next = last + 1;
-            }
-        }
-        Ok(events)
-    }
-
-    /// Decodes `log` and adds it to `events`. A dispatched message that is not a transfer of this bridge is skipped,
-    /// which leaves a gap in the nonces and stops the agent.
-    fn note(&self, log: &Log, events: &mut Events) {
-        let own = &self.deployment.sides[self.side];
-        let block = log.block_number.to();
-        if let Some(event) = log.decode::<Mailbox::Dispatch>(own.mailbox) {
-            let message = self.deployment.decode(self.side, &event.message);
-            events.sent.extend(message.map(|message| Sent {
+    /// Reads the next of `count` transfers that have left, beginning with the nonce `first`.
+    async fn departures(&self, client: &Client, first: u32, count: u64) -> Result<Vec<Sent>, Error> {
+        let entries = self.record(client, first.into(), count, |first, count| Hook::readDeparturesCall {
+            first,
+            count,
+        });
+        let sent = (first..).zip(entries.await?).map(|(nonce, it)| {
+            let message = self
+                .deployment
+                .message(self.side, nonce, it.recipient, U256::from(it.amount));
+            Sent {
                 message,
                 id: message.id(),
-                block,
-                transaction: log.transaction_hash,
-            }));
-        } else if let Some(event) = log.decode::<Mailbox::ProcessId>(own.mailbox) {
-            events.delivered.push((block, event.messageId));
-        } else if let Some(event) = log.decode::<Hook::EraBegan>(own.hook) {
-            events.epochs.push((block, event.era));
-        } else if log.decode::<Recovered>(GOVERNANCE).is_some() {
-            events.recoveries.push(block);
-        }
+                block: it.blockNumber,
+            }
+        });
+        Ok(sent.collect())
     }
+
+    /// Reads the next of `count` arrivals, beginning with the index `first`.
+    async fn arrivals(&self, client: &Client, first: u64, count: u64) -> Result<Vec<Arrival>, Error> {
+        let entries = self.record(client, first, count, |first, count| Hook::readArrivalsCall {
+            first,
+            count,
+        });
+        let arrivals = (first..).zip(entries.await?).map(|(index, it)| Arrival {
+            index,
+            id: it.id,
+            block: it.blockNumber,
+            is_cancelled: it.isCancelled,
+        });
+        Ok(arrivals.collect())
+    }
+
+    /// Reads `count` entries of a record, but at most [`ENTRIES_MAX`]. `page` builds the call for a first index and a count.
+    async fn record<T, C: SolCall<Return = Vec<T>>>(
+        &self,
+        client: &Client,
+        first: u64,
+        count: u64,
+        page: impl Fn(U256, U256) -> C,
+    ) -> Result<Vec<T>, Error> {
+        let hook = self.deployment.sides[self.side].hook;
+        let count = count.min(ENTRIES_MAX);
+        let mut entries = Vec::new();
+        for offset in (0..count).step_by(PAGE as usize) {
+            let length = PAGE.min(count - offset);
+            let call = page(U256::from(first + offset), U256::from(length));
+            let found = client.call(hook, &call, Block::Number(self.head)).await?;
+            if found.len() as u64 != length {
+                let method = "eth_call".to_owned();
+                return Err(Error::Malformed { method });
+            }
+            entries.extend(found);
+        }
+        Ok(entries)
+    }
+}
+
+/// Finds the hash of the transaction that sent `transfer`, for display. Returns `None` if the endpoint does not tell.
+pub(super) async fn transaction_of(client: &Client, deployment: &Deployment, transfer: &Transfer) -> Option<B256> {
+    let filter = Filter {
+        address: deployment.sides[transfer.origin].mailbox,
+        topics: vec![vec![Mailbox::DispatchId::SIGNATURE_HASH], vec![transfer.id]],
+    };
+    let (logs, _) = client.logs(&filter, transfer.block, transfer.block).await.ok()?;
+    Some(logs.first()?.transaction_hash)
 }
 
 /// The signatures that bridge agents have published in a range of the group's blocks.

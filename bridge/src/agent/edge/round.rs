@@ -3,12 +3,14 @@
 //! A round reads both chains and the published signatures, lets `Core` decide what to do, updates the status, and then
 //! simulates and sends transactions. If reading fails, the round ends early and sends nothing.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_bridge_types::{Cause, Endpoints as Source, Finality, Founding, Problem, Side, Sides, Status};
+use alloy_primitives::B256;
+use althing_bridge_types::{Cause, Endpoints as Source, Finality, Founding, Problem, Side, Sides, Status, Transfer};
 use futures::future::join_all;
 use tokio::sync::watch::Sender;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::endpoints::Failure;
 use super::files::Files;
@@ -20,8 +22,9 @@ use crate::deployment::Deployment;
 use crate::key::Unsigned;
 use crate::rpc::{Block, Error};
 
-/// The number of old blocks read in one batch while catching up, so that a failure loses little progress.
-const STRETCH: u64 = 50_000;
+/// The number of transaction hashes that one round looks up for the status, and the time that each lookup may take.
+const LOOKUPS_MAX: usize = 8;
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The interval at which the bridge's contracts are verified again, as a multiple of `Timing::patience_ms`. A chain
 /// without new blocks is reread after `patience_ms`.
 const PATIENCES_PER_CHECK: u32 = 4;
@@ -35,7 +38,8 @@ enum Halt {
     /// The bridge was deployed with these initial multi-signature owners and threshold, which this agency's manifest
     /// does not trust.
     Founded(Founding),
-    EventsMissing,
+    /// The records of the hook are shorter than they were in an earlier block.
+    Contradiction,
     /// The chain's reported height (first value) is below a height that was already read as final (second value).
     Behind(u64, u64),
     Rewound,
@@ -49,7 +53,8 @@ impl From<Failure> for Halt {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Progress {
-    first_block: Option<u64>,
+    /// Whether the first owners of the contracts are known to be those that the configuration trusts.
+    is_trusted: bool,
     read: Option<Instant>,
     checked: Option<Instant>,
     behind: Option<Instant>,
@@ -64,12 +69,14 @@ pub(super) struct Agent {
     progress: Sides<Progress>,
     /// The time since which every attempt to read the chains has failed. `None` if the last one succeeded.
     halted: Option<Instant>,
-    /// The time since which events have been missing or the bridge's locked tokens have seemed too few, and whether
+    /// The time since which the records have contradicted each other or the bridge's locked tokens have seemed too few, and whether
     /// both chains have been reread because of it.
     doubted: Option<(Instant, bool)>,
     /// Whether the previous iteration of the main loop found fewer locked tokens than the wrapped tokens and pending
     /// transfers require.
     was_short: bool,
+    /// The hashes of the transactions that sent the transfers in the status, by message id.
+    transactions: BTreeMap<B256, B256>,
 }
 
 impl Agent {
@@ -90,6 +97,7 @@ impl Agent {
                 halted: None,
                 doubted: None,
                 was_short: false,
+                transactions: BTreeMap::new(),
             },
         }
     }
@@ -115,7 +123,7 @@ impl Agent {
     pub(super) async fn round(&mut self, publisher: &Sender<Published>) {
         if let Err((side, halt)) = self.read().await {
             tracing::debug!(side = side.name(), ?halt, "cannot read");
-            if matches!(halt, Halt::EventsMissing) {
+            if matches!(halt, Halt::Contradiction) {
                 self.doubt();
             }
             let is_lasting = self.halted.get_or_insert_with(Instant::now).elapsed() >= self.patience();
@@ -137,6 +145,7 @@ impl Agent {
             again,
         } = step;
         self.add_faults(&mut status);
+        let unnamed = self.add_transactions(&mut status);
         let is_short = status.problem(Cause::Deficit).is_some();
         if is_short {
             self.doubt();
@@ -160,11 +169,37 @@ impl Agent {
                 self.send(side, transaction).await;
             }
         }
+        self.look_up(&unnamed).await;
     }
 
-    /// Records that events may be missing, and has both chains reread once if that lasts for `Timing::patience_ms`. An
-    /// endpoint behind a load balancer can omit events, and a missed delivery makes the bridge seem to have too few
-    /// locked tokens.
+    /// Adds the known transaction hashes to the transfers in `status`, and forgets all others. Returns some of the transfers
+    /// whose hash is not known.
+    fn add_transactions(&mut self, status: &mut Status) -> Vec<Transfer> {
+        self.transactions
+            .retain(|id, _| status.transfers.iter().any(|it| it.id == *id));
+        for transfer in &mut status.transfers {
+            transfer.transaction = self.transactions.get(&transfer.id).copied();
+        }
+        let unnamed = status.transfers.iter().filter(|it| it.transaction.is_none());
+        unnamed.take(LOOKUPS_MAX).cloned().collect()
+    }
+
+    /// Looks up the transactions that sent `transfers`. The hashes are only displayed, so failures are ignored.
+    async fn look_up(&mut self, transfers: &[Transfer]) {
+        let find = async |transfer: &Transfer| {
+            let client = self.files.endpoints[transfer.origin].any()?;
+            let found = timeout(
+                LOOKUP_TIMEOUT,
+                reader::transaction_of(client, &self.core.deployment, transfer),
+            );
+            Some((transfer.id, found.await.ok()??))
+        };
+        let found = join_all(transfers.iter().map(find)).await;
+        self.transactions.extend(found.into_iter().flatten());
+    }
+
+    /// Notes that an earlier answer may have been wrong, and has both chains reread once if that lasts for
+    /// `Timing::patience_ms`. An endpoint behind a load balancer can give the records of another branch.
     fn doubt(&mut self) {
         let patience = self.patience();
         let (since, is_read_again) = self.doubted.get_or_insert_with(|| (Instant::now(), false));
@@ -227,46 +262,39 @@ impl Agent {
                 .min(head),
         };
         let deployment = core.deployment;
-        let first_block = match progress.first_block {
-            Some(block) => block,
-            None => {
-                let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
-                let found = match checked.await? {
-                    reader::Verification::Passed(settings) => settings,
-                    reader::Verification::Failed(fault) => return Err(Halt::Wrong(fault)),
-                };
-                let config = &self.files.config;
-                // The initial owners never change, so they are checked only once for each configuration.
-                let present = Founding::of(&config.settings);
-                if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
-                    return Err(Halt::Founded(found.founding));
-                }
-                *progress.first_block.insert(found.first_block)
+        if !progress.is_trusted {
+            let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
+            let found = match checked.await? {
+                reader::Verification::Passed(settings) => settings,
+                reader::Verification::Failed(fault) => return Err(Halt::Wrong(fault)),
+            };
+            let config = &self.files.config;
+            // The initial owners never change, so they are checked only once for each configuration.
+            let present = Founding::of(&config.settings);
+            if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
+                return Err(Halt::Founded(found.founding));
             }
-        };
+            progress.is_trusted = true;
+        }
         while progress.read.is_none() {
             let history = &core.histories[side];
-            let stretch = history
-                .tip
-                .map_or(first_block, |tip| tip.number)
-                .saturating_add(STRETCH);
             let is_checked = is_within(progress.checked, patience * PATIENCES_PER_CHECK);
             let request = Request {
                 deployment: &deployment,
                 side,
                 account: core.key.address(),
-                first_block,
+                end: history.end(),
+                final_end: history.final_end(),
                 tip: history.tip,
                 anchor: history.anchor,
                 settings: history.snapshot.as_ref().filter(|_| is_checked).map(|it| &it.settings),
                 head,
-                to: if stretch < final_height { stretch } else { head },
                 final_height,
             };
             match endpoints.agreed(async |it| request.read(it).await).await? {
                 Outcome::Read(reading, is_checked) => {
                     let is_whole = reading.snapshot.is_some();
-                    core.histories[side].apply(*reading).map_err(|_| Halt::EventsMissing)?;
+                    core.histories[side].apply(*reading);
                     progress.read = is_whole.then(Instant::now);
                     progress.checked = is_checked.then(Instant::now).or(progress.checked);
                 }
@@ -274,6 +302,7 @@ impl Agent {
                     core.rewind(side);
                     return Err(Halt::Rewound);
                 }
+                Outcome::Contradiction => return Err(Halt::Contradiction),
                 Outcome::Wrong(fault) => {
                     progress.checked = None;
                     return Err(Halt::Wrong(fault));
@@ -333,7 +362,7 @@ impl Agent {
         let now_ms = self.now_ms();
         for (job, estimate) in jobs.into_iter().zip(estimates) {
             match estimate {
-                Ok(gas) => transactions.extend(self.core.outboxes[side].submit(job, gas, now_ms)),
+                Ok(gas) => transactions.extend(self.core.submit(&self.files.config, side, job, gas, now_ms)),
                 Err(error @ (Error::Reverted(_) | Error::Refused { .. })) => {
                     self.core.refuse(&job, &error.to_string(), now_ms);
                 }
@@ -359,7 +388,8 @@ fn problem(side: Side, halt: &Halt) -> Problem {
         Halt::Wrong(fault) => (
             Cause::WrongContracts,
             fault.clone(),
-            "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that",
+            "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that \
+             (docs/operations/bridge-emergency.md), or on a group its committee",
         ),
         Halt::Founded(Founding { threshold, accounts }) => {
             let accounts: Vec<String> = accounts.iter().map(|it| format!("\"{it}\"")).collect();
@@ -389,10 +419,10 @@ fn problem(side: Side, halt: &Halt) -> Problem {
             format!("the endpoints of {side} give different blocks, events or state"),
             "find the one that is wrong and replace it, or add a third",
         ),
-        Halt::EventsMissing => (
+        Halt::Contradiction => (
             Cause::EndpointsDisagree,
-            format!("the events of {side} do not add up to the state of its contracts"),
-            "use endpoints that return all events since the deployment",
+            format!("{side} now has fewer transfers than it had in an earlier block"),
+            "find the endpoint that has given a wrong answer, and replace it",
         ),
         Halt::Behind(head, anchor) => (
             Cause::CatchingUp,

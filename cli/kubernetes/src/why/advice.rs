@@ -62,7 +62,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
-const REASONS: [Reason; 71] = [
+const REASONS: [Reason; 72] = [
     Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,
@@ -113,6 +113,7 @@ const REASONS: [Reason; 71] = [
     Reason::NotPermitted,
     Reason::Deficit,
     Reason::Unreconciled,
+    Reason::UnsafeGroup,
     Reason::WrongContracts,
     Reason::WrongEndpoints,
     Reason::EndpointsFail,
@@ -320,6 +321,10 @@ fn of(reason: Reason) -> Advice {
         ),
         Reason::Unreconciled => (
             "compare both sides with the other agencies, then raise spec.reconciled as the message says",
+            OtherAgencies,
+        ),
+        Reason::UnsafeGroup => (
+            "vote for sealers and seats until no agency can fork the group or decide a vote alone (docs/bridge.md#requirements)",
             OtherAgencies,
         ),
         Reason::WrongContracts => (

@@ -233,7 +233,17 @@ impl Session {
             manifests.as_ref()?.agency_name_of(node.as_str())
         });
         let effect = Effect::of(&view.governance, request).describe(self.names());
-        match ToleranceChange::of(view, &owners, std::slice::from_ref(request)) {
+        let bridges = manifests.as_ref().and_then(|manifests| {
+            let mut groups = manifests.groups.iter();
+            let (name, _) = groups.find(|(_, it)| it.spec.group_id.to_string() == self.group.to_string())?;
+            Some(manifests.bridges_on(name.as_str()))
+        });
+        match ToleranceChange::of(
+            view,
+            &owners,
+            std::slice::from_ref(request),
+            &bridges.unwrap_or_default(),
+        ) {
             Some(change) => format!("{effect}; {change}"),
             None => effect,
         }

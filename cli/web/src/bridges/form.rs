@@ -102,16 +102,18 @@ fn holder(view: View<'_>, origin: Side) -> Markup {
 
 fn limits(view: View<'_>, origin: Side) -> String {
     let limits = view.chains[origin].limits;
-    let [least, most] = [limits.minimum, limits.per_transfer].map(|it| it.map(|it| view.digits(it)));
-    let range = match (least, most) {
-        (Some(least), Some(most)) => t!(view, "From {least} to {most}. ", "单笔 {least} 至 {most}。"),
-        (Some(least), None) => t!(view, "At least {least}. ", "单笔至少 {least}。"),
-        (None, Some(most)) => t!(view, "At most {most}. ", "单笔至多 {most}。"),
-        (None, None) => String::new(),
-    };
-    let left = view.chains[origin.other()].left_today.map(|it| view.rest(it));
-    let left = left.map(|left| t!(view, "Left of the daily limit: {left}.", "今日剩余限额：{left}。"));
-    range + &left.unwrap_or_default()
+    let [least, most] = [limits.minimum, limits.maximum].map(|it| view.digits(it));
+    let left = view.rest(view.chains[origin.other()].left_today);
+    let mut text = t!(
+        view,
+        "From {least} to {most}. Left of the daily limit: {left}.",
+        "单笔 {least} 至 {most}。今日剩余限额：{left}。"
+    );
+    if origin == Side::Home {
+        let fee = amount::fee(view.token, view.chains.home.fee);
+        text += &t!(view, " A fee of {fee} comes on top.", "另收手续费 {fee}。");
+    }
+    text
 }
 
 const fn verb(origin: Side) -> &'static str {

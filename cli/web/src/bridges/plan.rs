@@ -93,11 +93,11 @@ pub(super) fn order(view: View<'_>) -> Result<Order, InvalidOrder> {
     let amount = query.get("amount").and_then(|it| amount::parse(it, decimals).ok());
     let amount = amount.filter(|it| !it.is_zero()).ok_or(InvalidOrder::Amount)?;
     let limits = view.chains[origin].limits;
-    if let Some(least) = limits.minimum.filter(|it| amount < *it) {
-        return Err(InvalidOrder::BelowMinimum(least));
+    if amount.saturating_add(view.chains[origin].fee.of(amount)) < limits.minimum {
+        return Err(InvalidOrder::BelowMinimum(limits.minimum));
     }
-    if let Some(most) = limits.per_transfer.filter(|it| amount > *it) {
-        return Err(InvalidOrder::AboveLimit(most));
+    if amount > limits.maximum {
+        return Err(InvalidOrder::AboveLimit(limits.maximum));
     }
     Ok(Order {
         origin,
@@ -169,10 +169,12 @@ pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
     let tokens = view.tokens(amount);
     let from = view.chain_name(origin);
     let to = view.chain_name(origin.other());
+    let total = amount.saturating_add(here.fee.of(amount));
+    let needed = view.tokens(total);
     let checks = json!([
         {"call": call(here.hook, &checkCall { recipient, amount }), "reasons": reasons(view.language())},
-        {"call": call(token, &balanceOfCall { account: sender }), "least": amount, "otherwise":
-            t!(view, "Your account has less than {tokens} on {from}.", "您在 {from} 上的余额不足 {tokens}。")},
+        {"call": call(token, &balanceOfCall { account: sender }), "least": total, "otherwise":
+            t!(view, "Your account has less than {needed} on {from}.", "您在 {from} 上的余额不足 {needed}。")},
     ]);
     let mut steps = vec![];
     // The wrapped token is burnt by its own contract, which needs no approval.
@@ -192,10 +194,17 @@ pub(super) fn transfer(view: View<'_>, sender: Address) -> Value {
         }));
     }
     let destination = view.chains[origin.other()].domain;
-    steps.push(json!({
-        "call": call(here.router, &transferRemoteCall { destination, recipient, amount }),
-        "prompt": t!(view, "In your wallet, confirm the transfer of {tokens} to {to}.", "请在钱包中确认将 {tokens} 转至 {to}。"),
-    }));
+    let mut prompt = t!(
+        view,
+        "In your wallet, confirm the transfer of {tokens} to {to}.",
+        "请在钱包中确认将 {tokens} 转至 {to}。"
+    );
+    if total > amount {
+        prompt += &t!(view, " With the fee, it takes {needed}.", "含手续费共需 {needed}。");
+    }
+    steps.push(
+        json!({"call": call(here.router, &transferRemoteCall { destination, recipient, amount }), "prompt": prompt}),
+    );
     let done = t!(
         view,
         "{tokens} are on their way to {to}. The transaction:",

@@ -1,6 +1,7 @@
 //! Renders the cards that show a bridge's current settings on each of its two chains, and the state of its agents.
 
 use althing_bridge_types::{Finality, Side};
+use althing_cli::bridge::amount;
 use althing_cli::doctor::Symptom;
 use althing_cli::status::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 use maud::{Markup, html};
@@ -14,12 +15,6 @@ use crate::{findings, states, t};
 pub(super) fn side(view: View<'_>, side: Side) -> Markup {
     let cx = view.cx;
     let chain = &view.chains[side];
-    let limit = |it: Option<_>| {
-        it.map_or_else(
-            || html! { span.muted { (t!(cx, "None", "不限")) } },
-            |it| view.amount(it),
-        )
-    };
     let address = |it| view.address(side, it);
     let finality = match chain.finality {
         Finality::Depth(0) => html! { (t!(cx, "At once", "立即")) },
@@ -38,10 +33,8 @@ pub(super) fn side(view: View<'_>, side: Side) -> Markup {
         }
     };
     let daily = html! {
-        (limit(chain.limits.per_day))
-        @if let Some(left) = chain.left_today {
-            div.muted.small { (t!(cx, "{left} may still arrive here", "还可转入 {left}", left = view.rest(left))) }
-        }
+        (view.amount(chain.limits.daily))
+        div.muted.small { (t!(cx, "{left} may still arrive here", "还可转入 {left}", left = view.rest(chain.left_today))) }
     };
     let senders = if chain.has_allow_list {
         t!(cx, "Only to accounts on the allow-list", "仅限白名单中的收款地址")
@@ -53,9 +46,16 @@ pub(super) fn side(view: View<'_>, side: Side) -> Markup {
         (t!(cx, "Height", "块高"), html! { (number(chain.head)) }),
         (t!(cx, "Final", "最终确认"), finality),
         (t!(cx, "Validators", "验证者"), validators),
-        (t!(cx, "Smallest transfer", "单笔最小数量"), limit(chain.limits.minimum)),
-        (t!(cx, "Largest transfer", "单笔限额"), limit(chain.limits.per_transfer)),
+        (
+            t!(cx, "Smallest transfer", "单笔最小数量"),
+            view.amount(chain.limits.minimum),
+        ),
+        (
+            t!(cx, "Largest transfer", "单笔限额"),
+            view.amount(chain.limits.maximum),
+        ),
         (t!(cx, "Daily limit", "每日限额"), daily),
+        (t!(cx, "Fee", "手续费"), html! { (amount::fee(view.token, chain.fee)) }),
         (t!(cx, "Transfers from here", "从此链转出"), html! { (senders) }),
         (t!(cx, "Token", "代币"), address(view.token_on(side))),
     ];

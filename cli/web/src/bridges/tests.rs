@@ -13,7 +13,7 @@ pub(super) fn context(address: &str) -> Context {
 }
 
 fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {
-    let tokens = |whole: u128| Some(U256::from(whole * 10_u128.pow(18)));
+    let tokens = |whole: u128| U256::from(whole * 10_u128.pow(18));
     let chain = |side| {
         let domain = 1 + u32::from(side == Side::Home);
         ChainStatus {
@@ -21,8 +21,8 @@ fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {
             domain,
             limits: Limits {
                 minimum: tokens(1),
-                per_transfer: tokens(1000),
-                per_day: None,
+                maximum: tokens(1000),
+                daily: tokens(5000),
             },
             ..ChainStatus::default()
         }

@@ -20,11 +20,11 @@ pub(super) fn card(view: View<'_>) -> Markup {
     ]);
     let shown = || view.bridge.transfers.iter().filter(|it| !only_mine || is_mine(it));
     for it in shown() {
-        let href = view.group(it.origin).map(|_| format!("/tx/{}", it.transaction));
+        let href = |hash| view.group(it.origin).map(|_| format!("/tx/{hash}"));
         let cells = [
             html! {
                 div { (direction(cx.language, it.origin)) " " span.muted { "#" (it.nonce) } }
-                (ui::hash(cx, &it.transaction.to_string(), None, href.as_deref()))
+                @if let Some(hash) = it.transaction { (ui::hash(cx, &hash.to_string(), None, href(hash).as_deref())) }
             },
             view.amount(it.amount),
             html! {
@@ -35,15 +35,15 @@ pub(super) fn card(view: View<'_>) -> Markup {
         ];
         table.row(it.id, cells);
     }
-    let waiting = shown().find(|it| it.delivery.is_some());
+    let waiting = shown().filter(|it| it.delivery.is_some()).find_map(|it| it.transaction);
     let body = html! {
         @if table.is_empty() {
             (ui::empty(t!(cx, "No transfer yet", "尚无转账"), html! { p { (t!(cx, "A transfer appears here as soon as it is in a block.", "转账上链后即会显示在这里。")) } }))
         } @else { (table) }
-        @if let Some(it) = waiting {
+        @if let Some(hash) = waiting {
             div.stack.tight.no-wallet {
                 p.muted.small { (t!(cx, "The agents deliver by themselves. If they cannot, anybody may:", "代理会自动投递。若代理无法投递，任何人都可以代为投递：")) }
-                (ui::command(cx, &format!("{} bridge deliver {} --bridge {} --key FILE", cx.status.platform.program(), it.transaction, view.bridge.name)))
+                (ui::command(cx, &format!("{} bridge deliver {} --bridge {} --key FILE", cx.status.platform.program(), hash, view.bridge.name)))
             }
         }
     };
@@ -103,5 +103,6 @@ fn progress(view: View<'_>, transfer: &Transfer) -> Markup {
             }
         },
         Stage::Delivered => ui::badge(Tone::Good, t!(view, "Delivered", "已到账")),
+        Stage::Cancelled => ui::badge(Tone::Warning, t!(view, "Cancelled", "已取消")),
     }
 }

@@ -4,6 +4,7 @@ use alloy_sol_types::SolCall;
 use althing_bridge::abi::Erc20;
 use althing_bridge::rpc::Block;
 use althing_bridge::testing::{Anvil, SUPPLY, deploy_token, fund, key};
+use althing_e2e::bridge::with_four_agencies;
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator};
 use althing_e2e::{binary, run};
@@ -38,17 +39,16 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
     };
 
     let _operator = Operator::start(&case).await?;
-    let own = "{name: node-1}\nspec: {agency: agency-";
-    let nodes = manifests(2).replace(&format!("{own}a"), &format!("{own}b"));
+    let nodes = with_four_agencies(&manifests(4));
     case.apply(&format!(
-        "{nodes}---\n{{{API}, kind: Agency, metadata: {{name: agency-b}}, spec: {{consortium: trade}}}}\n\
-         ---\n{{apiVersion: v1, kind: Secret, metadata: {{name: foreign}}, stringData: {{urls: '{}'}}}}",
+        "{nodes}---\n{{apiVersion: v1, kind: Secret, metadata: {{name: foreign}}, stringData: {{urls: '{}'}}}}",
         anvil.url
     ))
     .await?;
     whole(&case, CONVERGENCE).await?;
     let spec = json!({
         "group": "group-1", "token": {"address": token}, "signers": [{"agency": "agency-a"}, {"agency": "agency-b"}], "threshold": 2,
+        "limits": {"minimum": "1", "daily": "1000000000000"},
         "foreign": {"chainId": anvil.chain_id, "endpointsSecretName": "foreign", "finality": {"depth": 0}},
     });
     case.apply(&format!(
@@ -90,6 +90,30 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
         left == alloy_primitives::U256::from(SUPPLY - 2_000_000_000),
         "the user has {left}"
     );
+
+    // The plugin signs with the agents' keys from their Secrets.
+    let file = folder.path().join("pause.json").display().to_string();
+    let bare = async |words: &[&str]| {
+        let mut command = Command::new(binary("kubectl-althing")?);
+        command.env("KUBECONFIG", case.target().kubeconfig());
+        run(
+            command.args(["bridge", "-n", case.namespace()]).args(words),
+            CONVERGENCE,
+        )
+        .await
+    };
+    std::fs::write(&file, bare(&["propose", "pause", "--chain", "foreign"]).await?)?;
+    bare(&["sign", &file, "--as", "agency-a"]).await?;
+    let refusal = plugin(&format!("execute {file}"))
+        .await
+        .err()
+        .context("one agency paused the bridge")?;
+    ensure!(
+        refusal.to_string().contains("1 of 2 signatures (agency-a)"),
+        "{refusal}"
+    );
+    bare(&["sign", &file, "--as", "agency-b"]).await?;
+    plugin(&format!("execute {file}")).await?;
 
     let refusal = bridge.delete().await.err().context("a deployed Bridge was deleted")?;
     ensure!(format!("{refusal:#}").contains("allowDelete"), "{refusal:#}");

@@ -402,7 +402,7 @@ mod tests {
         let spec = json!({
             "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "shared"}, "token": {"address": address},
             "signers": [{"agency": "agency-b", "endpointsSecretName": "own"}], "threshold": 1,
-            "contracts": {"foreign": address, "home": address},
+            "limits": {"minimum": "1", "daily": "1000"}, "contracts": {"foreign": address, "home": address},
         });
         let mut manifests = Fixture::four_agencies().manifests;
         let mut checked = |recorded: &str| {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_bridge_types::{Chain, ClientTls, Config, Endpoints, Finality, Settings, Side, Sides, Signer, Timing};
-use althing_crds::v1alpha1::BridgeSignerStatus;
+use althing_crds::v1alpha1::{AgencyTolerance, BridgeSignerStatus};
 use althing_types::Address;
 use althing_types::genesis::Cryptography;
 
@@ -12,6 +12,7 @@ use super::{Foreign, ValidatedBridge};
 use crate::controller::group::GroupFacts;
 use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome};
+use crate::governance::tolerance::{Owners, bridge_hazards, caveats, describe_powers};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
 use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
@@ -29,6 +30,8 @@ pub struct BridgeFacts {
     /// the contracts.
     pub accounts: BTreeMap<AgencyName, Address>,
     pub own: BTreeMap<AgencyName, OwnSigner>,
+    /// Why a group has become unsafe for the deployed bridge, if it has. The agents see that themselves, and pause it.
+    pub hazard: Option<Hold>,
 }
 
 /// The planned bridge agent (relayer) of a local signer, or the reason why it cannot be planned. A failure does not
@@ -41,6 +44,9 @@ pub struct BridgeDependencies<'a> {
     pub groups: &'a BTreeMap<GroupName, Outcome<GroupFacts>>,
     /// Whether a node takes part in a group.
     pub takes_part: &'a dyn Fn(&NodeName, &GroupName) -> bool,
+    /// What each agency can do to a group alone, or `None` if that is not known.
+    pub tolerance: &'a dyn Fn(&GroupName) -> Option<AgencyTolerance>,
+    pub owners: &'a Owners,
 }
 
 /// Lists the local agents (relayers) in a Bridge's `status.signers`, each with the unparsed text of its account.
@@ -62,7 +68,7 @@ pub fn recorded_agents<'a>(
 /// # Errors
 ///
 /// Fails if a Group or Agency that the bridge names is unavailable, or if the chain ids or the signers' accounts
-/// conflict.
+/// conflict. Also fails for a bridge that is not deployed yet if one agency controls a group of it.
 pub fn plan(
     ctx: &Context<'_>,
     bridge: ValidatedBridge,
@@ -93,9 +99,26 @@ pub fn plan(
             &accepted,
         ));
     }
+    let hazard = bridge
+        .groups()
+        .find_map(|name| group_hazard(name, &(known.tolerance)(name)?));
+    let recorded = recorded(ctx, &bridge.name);
+    let hazard = match hazard {
+        // A Bridge that already has keys is planned further, so that the agents of contracts that were given up are removed.
+        Some(why) if bridge.contracts.is_none() && recorded.is_empty() => {
+            return Err(Hold::stalled(Reason::UnsafeGroup, why));
+        }
+        Some(why) if bridge.contracts.is_none() => Some(Hold::stalled(Reason::UnsafeGroup, why)),
+        why => why.map(|why| {
+            let pause = "the bridge must pause, which its agents do if enough of them run";
+            Hold::stalled(
+                Reason::UnsafeGroup,
+                format!("{pause} (otherwise see docs/operations/bridge-emergency.md): {why}"),
+            )
+        }),
+    };
     let mut accounts = BTreeMap::new();
     let mut keys = BTreeMap::new();
-    let recorded = recorded(ctx, &bridge.name);
     for (agency, given) in signers(ctx, &bridge, &recorded)? {
         let mut account = given;
         if is_own(ctx, &agency) {
@@ -126,7 +149,25 @@ pub fn plan(
         (agency, agent)
     });
     let own = own.collect();
-    Ok(BridgeFacts { bridge, accounts, own })
+    Ok(BridgeFacts {
+        bridge,
+        accounts,
+        own,
+        hazard,
+    })
+}
+
+/// Explains why the group `name` is unsafe for a bridge, and what to do. Returns `None` if it is safe.
+pub fn group_hazard(name: &GroupName, tolerance: &AgencyTolerance) -> Option<String> {
+    let hazards = bridge_hazards(tolerance);
+    let clauses = [vec![describe_powers(&hazards)], caveats(tolerance)].concat();
+    (!hazards.is_empty()).then(|| {
+        format!(
+            "in Group {name}, {}, and could thereby take or freeze tokens. A bridge needs PBFT or Aura, not Raft, with less than a third \
+             of the sealers at each agency, and a committee in which none decides alone (docs/bridge.md#requirements)",
+            clauses.join("; ")
+        )
+    })
 }
 
 impl BridgeFacts {
@@ -309,12 +350,14 @@ impl Planner<'_> {
                     endpoints: foreign,
                     finality: bridge.finality,
                     contracts: contracts.foreign,
+                    owners: self.foreign.0.map(|_| self.known.owners.known()),
                 },
                 home: Chain {
                     chain_id: self.home.genesis.genesis.evm_chain_id,
                     endpoints: home,
                     finality: Finality::Depth(0),
                     contracts: contracts.home,
+                    owners: Some(self.known.owners.known()),
                 },
             },
             token: bridge.token,
@@ -324,6 +367,7 @@ impl Planner<'_> {
                 ..bridge.settings.clone()
             },
             reconciled: bridge.reconciled,
+            paid_deliveries_per_day: bridge.paid_deliveries_per_day,
             timing: Timing::default(),
         };
         Ok(Agent {

@@ -3,12 +3,17 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::U256;
-use althing_bridge_types::{Finality, Founding, Limits, Settings, Sides, is_mistyped};
-use althing_crds::v1alpha1::{Bridge, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSpec, FinalityTag};
+use althing_bridge_types::{Fee, Finality, Founding, Limits, Settings, Sides, is_mistyped};
+use althing_crds::v1alpha1::{
+    Bridge, BridgeFee, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSpec, FinalityTag,
+};
 use althing_types::Address;
 
 use crate::controller::{Hold, Outcome};
 use crate::name::{AgencyName, BridgeName, GroupName};
+
+const DEFAULT_BASIS_POINTS: i32 = 10;
+const DEFAULT_PAID_DELIVERIES: u32 = 200;
 
 /// A Bridge whose spec has been parsed and validated. References to other objects are not checked yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +31,18 @@ pub struct ValidatedBridge {
     pub contracts: Option<Sides<Address>>,
     pub founding: Option<Founding>,
     pub reconciled: u64,
+    pub paid_deliveries_per_day: u32,
+}
+
+impl ValidatedBridge {
+    /// Returns the groups that the bridge connects: the one with the wrapped token, and the foreign chain if that is a group.
+    pub fn groups(&self) -> impl Iterator<Item = &GroupName> {
+        let foreign = match &self.foreign {
+            Foreign::Group(name, _) => Some(name),
+            Foreign::Chain(_) => None,
+        };
+        [&self.group].into_iter().chain(foreign)
+    }
 }
 
 /// A bridge's foreign chain, on which the original token is locked.
@@ -71,13 +88,17 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
         settings: Settings {
             signers: vec![],
             threshold,
-            limits: spec.limits.as_ref().map(limits).transpose()?.unwrap_or_default(),
+            limits: limits(&spec.limits)?,
+            withdrawal_fee: fee(&spec.withdrawal_fee.clone().unwrap_or_default())?,
             allow_list: spec.allow_list.as_ref().map(allowed).transpose()?,
             paused: spec.paused,
         },
         contracts: contracts.transpose()?,
         founding: first_owners.map(founding).transpose()?,
         reconciled: spec.reconciled.unwrap_or_default().unsigned_abs(),
+        paid_deliveries_per_day: spec
+            .paid_deliveries_per_day
+            .map_or(DEFAULT_PAID_DELIVERIES, i32::unsigned_abs),
     })
 }
 
@@ -154,24 +175,50 @@ fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> 
 /// Parses a bridge's transfer limits, and checks that `minimum` ≤ `maximum` ≤ `daily`. A transfer above the daily limit
 /// could never be delivered.
 fn limits(spec: &BridgeLimits) -> Outcome<Limits> {
-    let mut least: Option<(&str, U256)> = None;
-    let mut amount = |name: &'static str, text: &Option<String>| {
-        let Some(text) = text else { return Ok(None) };
-        let field = format!("spec.limits.{name}");
-        let found = text.parse::<u128>().map(U256::from);
-        let found = found.map_err(|_| Hold::field(&field, text, "decimal digits, in the token's smallest unit"))?;
-        match least.replace((name, found)) {
-            Some((other, least)) if found < least => Err(Hold::field(
-                &field,
+    let at_least = |field: &str, text: &str, (other, least): (&str, U256)| {
+        let found = amount(field, text)?;
+        if found < least {
+            return Err(Hold::field(
+                field,
                 text,
                 &format!("at least {least}, the value of {other}"),
-            )),
-            _ => Ok(Some(found)),
+            ));
         }
+        Ok(found)
     };
+    let minimum = amount("spec.limits.minimum", &spec.minimum)?;
+    let lowest = ("minimum", minimum);
+    let maximum = spec
+        .maximum
+        .as_ref()
+        .map(|text| at_least("spec.limits.maximum", text, lowest));
+    let maximum = maximum.transpose()?;
+    let daily = at_least(
+        "spec.limits.daily",
+        &spec.daily,
+        maximum.map_or(lowest, |it| ("maximum", it)),
+    )?;
     Ok(Limits {
-        minimum: amount("minimum", &spec.minimum)?,
-        per_transfer: amount("maximum", &spec.maximum)?,
-        per_day: amount("daily", &spec.daily)?,
+        minimum,
+        maximum: maximum.unwrap_or(daily),
+        daily,
     })
+}
+
+fn fee(spec: &BridgeFee) -> Outcome<Fee> {
+    let given = spec.basis_points.unwrap_or(DEFAULT_BASIS_POINTS);
+    let basis_points = u16::try_from(given)
+        .ok()
+        .filter(|it| (1..=Fee::BASIS_POINTS_MAX).contains(it));
+    let accepted = format!("1 to {}", Fee::BASIS_POINTS_MAX);
+    let flat = spec.flat.as_ref().map(|text| amount("spec.withdrawalFee.flat", text));
+    Ok(Fee {
+        flat: flat.transpose()?.unwrap_or_default(),
+        basis_points: basis_points.ok_or_else(|| Hold::field("spec.withdrawalFee.basisPoints", given, &accepted))?,
+    })
+}
+
+fn amount(field: &str, text: &str) -> Outcome<U256> {
+    let found = text.parse::<u128>().ok().filter(|it| *it > 0).map(U256::from);
+    found.ok_or_else(|| Hold::field(field, text, "a positive number of the token's smallest unit"))
 }

@@ -180,6 +180,19 @@ pub fn unaccepted(tolerance: &AgencyTolerance, accepted: &[AgencyPowers]) -> Vec
     found
 }
 
+/// Returns the powers that make a group unsafe for a token bridge. An agency that can fork the group can be paid twice for
+/// the same tokens. One that decides votes can give itself that power, and can freeze the wrapped token.
+pub fn bridge_hazards(tolerance: &AgencyTolerance) -> Vec<AgencyPowers> {
+    let mut found = tolerance.alone.clone();
+    for entry in &mut found {
+        entry
+            .powers
+            .retain(|power| matches!(power, Power::Fork | Power::DecideVote));
+    }
+    found.retain(|it| !it.powers.is_empty());
+    found
+}
+
 /// Returns the powers in `all` that `except` does not list for the same agency.
 fn difference(all: &[AgencyPowers], except: &[AgencyPowers]) -> Vec<AgencyPowers> {
     let listed = except
@@ -196,23 +209,34 @@ fn difference(all: &[AgencyPowers], except: &[AgencyPowers]) -> Vec<AgencyPowers
 
 /// A group's tolerance before (`now`) and after (`then`) a vote. `Display` describes the difference and the result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ToleranceChange {
     pub now: AgencyTolerance,
     pub then: AgencyTolerance,
+    /// The names of the Bridges that pause because of the change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub paused_bridges: Vec<String>,
 }
 
 impl ToleranceChange {
     /// Returns the change that `requests` cause together, or `None` if they leave the sealers, the seats and the
     /// threshold as they are. Role changes that have passed and are being applied count as done, because they come first.
-    pub fn of(chain: &ChainView, owners: &Owners, requests: &[ChangeRequest]) -> Option<Self> {
+    /// `bridges` names the deployed Bridges that use the group.
+    pub fn of(chain: &ChainView, owners: &Owners, requests: &[ChangeRequest], bridges: &[String]) -> Option<Self> {
         let state = &chain.governance;
         let passed = state.pending(chain.now).into_iter().filter(|it| !it.is_deferred);
         let passed: Vec<_> = passed.map(|it| ChangeRequest::Role(it.node, it.to)).collect();
         let now = Shares::after(state, owners, &passed);
         let then = Shares::after(state, owners, &[&passed, requests].concat());
-        (now != then).then(|| Self {
-            now: now.tolerance(),
-            then: then.tolerance(),
+        if now == then {
+            return None;
+        }
+        let [now, then] = [now, then].map(|shares| shares.tolerance());
+        let pauses = bridge_hazards(&now).is_empty() && !bridge_hazards(&then).is_empty();
+        Some(Self {
+            now,
+            then,
+            paused_bridges: if pauses { bridges.to_vec() } else { vec![] },
         })
     }
 
@@ -240,6 +264,11 @@ impl std::fmt::Display for ToleranceChange {
         if self.then.alone.is_empty() {
             clauses.push(format!("afterwards {}", text::NOBODY));
         }
+        clauses.extend(
+            self.paused_bridges
+                .iter()
+                .map(|name| format!("Bridge {name} will pause")),
+        );
         clauses.extend(caveats(&self.then));
         f.write_str(&clauses.join("; "))
     }

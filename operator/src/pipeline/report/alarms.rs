@@ -37,7 +37,7 @@ impl StatusContext<'_> {
     /// report none.
     pub(super) fn silent_note(&self, group: &GroupSnapshot) -> String {
         let silent = silent_sealers(self.reports_on(group).map(|(_, it)| it));
-        let note = self.outcomes.names().silent_note(&silent, &self.owners());
+        let note = self.outcomes.names().silent_note(&silent, &self.outcomes.owners());
         note.map(|note| format!("; {note}")).unwrap_or_default()
     }
 

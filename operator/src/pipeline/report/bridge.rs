@@ -6,7 +6,7 @@ use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission, Permissions};
 
 use super::StatusContext;
-use crate::controller::bridge::{BridgeFacts, Foreign};
+use crate::controller::bridge::BridgeFacts;
 use crate::controller::{Hold, Outcome, inherited, progress};
 use crate::name::{AgencyName, AgentName, BridgeName};
 use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
@@ -52,9 +52,18 @@ impl StatusContext<'_> {
             .keys()
             .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
             .collect();
-        let state = match overall(facts, &holds) {
-            Progress::Ready => self.too_few_signers(facts).map_or(Progress::Ready, Hold::progress),
-            held => held,
+        let state = match (overall(facts, &holds), &facts.hazard) {
+            (Progress::Stalled(it), _) if it.reason == Reason::Deficit => Progress::Stalled(it),
+            // Agents that cannot work cannot pause the bridge either, so both problems are shown.
+            (Progress::Stalled(mut it), Some(Hold::Stalled(hazard)))
+                if it.reason != Reason::UnsafeGroup && facts.lack().is_none() =>
+            {
+                it.message = format!("{}; also, {}", it.message, hazard.message);
+                Progress::Stalled(it)
+            }
+            (_, Some(hazard)) => hazard.clone().progress(),
+            (Progress::Ready, None) => self.too_few_signers(facts).map_or(Progress::Ready, Hold::progress),
+            (held, None) => held,
         };
         let mut found = progress_conditions(&state).to_vec();
         found.extend(facts.lack().is_none().then(|| in_sync(facts, &reports)));
@@ -125,10 +134,6 @@ impl StatusContext<'_> {
     }
 
     fn lacking_permission(&self, facts: &BridgeFacts, agency: &AgencyName, is_refused: bool) -> Option<Hold> {
-        let foreign = match &facts.bridge.foreign {
-            Foreign::Group(name, _) => Some(name),
-            Foreign::Chain(_) => None,
-        };
         let client = Client {
             agency: agency.as_str(),
             governance_account: *self.outcomes.accounts.get(agency)?,
@@ -140,7 +145,7 @@ impl StatusContext<'_> {
                 .any(|it| it.rpc_security == RpcSecurity::Tls),
             is_refused,
         };
-        [&facts.bridge.group].into_iter().chain(foreign).find_map(|group| {
+        facts.bridge.groups().find_map(|group| {
             let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
             Some(Hold::pending(Reason::NotPermitted, format!("in Group {group}, {lack}")))
         })
@@ -225,6 +230,7 @@ impl From<Cause> for Reason {
         match cause {
             Cause::Deficit => Self::Deficit,
             Cause::Unreconciled => Self::Unreconciled,
+            Cause::UnsafeGroup => Self::UnsafeGroup,
             Cause::WrongContracts => Self::WrongContracts,
             Cause::BadConfig | Cause::WrongChain => Self::WrongEndpoints,
             Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Self::EndpointsFail,

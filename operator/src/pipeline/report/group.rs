@@ -10,7 +10,7 @@ use super::{StatusContext, voted_out};
 use crate::accounts::key_warning;
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
-use crate::governance::tolerance::{Owners, Shares};
+use crate::governance::tolerance::Shares;
 use crate::governance::{ChainView, Unresolved, VotePlan};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
@@ -71,7 +71,7 @@ impl StatusContext<'_> {
                 facts.observers = chain.governance.observers();
                 facts.protocol_version = Some(chain.governance.protocol_version());
                 facts.permissions = self.outcomes.names().permissions(&chain.governance);
-                facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.owners()).tolerance());
+                facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.outcomes.owners()).tolerance());
             } else if snapshot.is_reported && is_current {
                 let sealers: Vec<_> = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
                 // The reports do not list the seats, so the tolerance of other sealers cannot be computed from them.
@@ -100,11 +100,6 @@ impl StatusContext<'_> {
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
-    }
-
-    pub(super) fn owners(&self) -> Owners {
-        let agency_of = |node: &NodeName| Some(self.outcomes.validated_nodes.get(node)?.agency.as_str());
-        Owners::new(&self.outcomes.node_ids, &self.outcomes.accounts, agency_of)
     }
 
     /// Records in the status that the group has had an archive node, unless its manifest declares that it needs none.

@@ -18,6 +18,7 @@ fn with_bridge() -> Fixture {
     let spec = json!({
         "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
         "signers": [{"agency": "agency-a"}, {"agency": "agency-b", "endpointsSecretName": "own"}], "threshold": 2,
+        "limits": {"minimum": "1", "daily": "1000"},
         "contracts": {"foreign": address("2"), "home": address("3")},
     });
     let mut fixture = Fixture::four_agencies();
