@@ -114,6 +114,12 @@ run_part() {
       try_step 'integration tests of operator and simulator, and its seeds' computing_tests
       ;;
     mutants) step 'planted bugs' scripts/check/mutants.py ;;
+    bridge)
+      step 'install Foundry, Slither and the contracts' scripts/setup.sh npm bridge slither
+      try_step 'Slither' scripts/check/slither.sh
+      try_step 'invariant tests' env ALTHING_INVARIANT_RUNS=200 cargo test --package althing-bridge --test contracts invariants::
+      try_step 'simulation of the agents' env ALTHING_BRIDGE_SEEDS=0..10000 cargo test --package althing-bridge --lib simulation::
+      ;;
     editions)
       step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
       compile

@@ -6,5 +6,6 @@ mod changes;
 mod client;
 mod deployment;
 mod incidents;
+mod invariants;
 mod limits;
 mod rig;
