@@ -22,7 +22,7 @@ use serde_json::Value;
 
 use crate::backend::{Access, Backend};
 use crate::describe_error;
-use crate::status::{BridgeVerdict, NamespaceStatus};
+use crate::status::{BridgeVerdict, NamespaceStatus, StatusClient};
 
 /// The options that select a Bridge and the endpoint of its foreign chain.
 #[derive(Debug, clap::Args)]
@@ -86,7 +86,8 @@ fn validate_leniently(
 
 impl BridgeContext {
     pub(super) async fn open(backend: &Arc<dyn Backend>, choice: &Choice) -> anyhow::Result<Self> {
-        let observation = backend.observe().await?;
+        // Unlike the backend, the client also reads the groups' governance state, which tells whether they are safe now.
+        let observation = StatusClient::new(Arc::clone(backend)).observe().await?;
         let namespace = &observation.index.namespace;
         let program = observation.platform.program();
         let manifests = observation.manifests.as_ref();
