@@ -88,6 +88,8 @@ contract Hook {
     uint256 private constant MESSAGE_BYTES = 141;
     uint8 private constant MESSAGE_VERSION = 3;
     uint256 private constant BASIS_POINTS_MAX = 1000;
+    /// The slot of transient storage that is 1 once the lock has begun a payment in the present transaction.
+    uint256 private constant HAS_PAID_SLOT = 0;
 
     /// The agencies' Safe.
     address public immutable owner;
@@ -105,6 +107,8 @@ contract Hook {
     /// The number of the block in which the present epoch began.
     uint64 public epochBegan = uint64(block.number);
     bool public paused;
+    /// Whether the present pause is an emergency pause. Agents never end one.
+    bool public isEmergency;
     bool private restricted;
     address[] private allowed;
     /// The index of an account in `allowed`, plus 1.
@@ -130,7 +134,7 @@ contract Hook {
     event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 epoch, bytes32 r, bytes32 s, uint8 v);
     event EpochBegan(uint64 epoch);
     event Configured(Limits limits, Fee fee, bool restricted, address[] added, address[] removed);
-    event PauseSet(bool paused);
+    event PauseSet(bool paused, bool isEmergency);
     event Cancelled(bytes32 indexed id);
     event Released(address indexed recipient, uint256 amount);
 
@@ -173,7 +177,15 @@ contract Hook {
 
     function setPaused(bool paused_) external onlySafe {
         paused = paused_;
-        emit PauseSet(paused_);
+        isEmergency = false;
+        emit PauseSet(paused_, false);
+    }
+
+    /// Pauses this side until the agencies resume it by hand, whatever their manifests say.
+    function pauseForEmergency() external onlySafe {
+        paused = true;
+        isEmergency = true;
+        emit PauseSet(true, true);
     }
 
     function beginEpoch(uint64 epoch_) external onlySafe {
@@ -238,6 +250,9 @@ contract Hook {
         use(leaving, amount);
         departures.push(Departure(address(uint160(uint256(recipient))), uint64(block.number), uint128(amount)));
         if (token == address(0)) return;
+        // A token may call a recipient before it moves the payment. The amount that is about to leave would then pass for a
+        // surplus, and hide a deposit that has arrived short.
+        require(!hasPaid(), "the lock takes no deposit in a transaction in which it has paid");
         // A token can begin to take a fee at any time.
         // slither-disable-next-line events-maths
         locked += amount;
@@ -404,7 +419,19 @@ contract Hook {
 
     /// Notes that `amount` leaves the lock. After lost blocks, more can leave than this contract has seen enter.
     function unlock(uint256 amount) private {
-        if (token != address(0)) locked -= amount < locked ? amount : locked;
+        if (token == address(0)) return;
+        locked -= amount < locked ? amount : locked;
+        // slither-disable-next-line assembly
+        assembly ("memory-safe") {
+            tstore(HAS_PAID_SLOT, 1)
+        }
+    }
+
+    function hasPaid() private view returns (bool result) {
+        // slither-disable-next-line assembly
+        assembly ("memory-safe") {
+            result := tload(HAS_PAID_SLOT)
+        }
     }
 
     function use(Flow storage flow, uint256 amount) private {

@@ -15,7 +15,10 @@ const sources = Object.fromEntries(WANTED.map(([file]) => [file, { content: read
 const settings = { evmVersion: 'cancun', viaIR: true, optimizer: { enabled: true, runs: 200 }, metadata: { appendCBOR: false },
   outputSelection: { '*': { '*': ['evm.bytecode.object', 'evm.deployedBytecode.object'] } } };
 const { errors = [], contracts } = JSON.parse(solc.compile(JSON.stringify({ language: 'Solidity', sources, settings })));
-if (errors.length > 0) throw new Error(errors.map((error) => error.formattedMessage).join(''));
+// The compiler warns of every `tstore` that its value lasts until the end of the transaction. The hook relies on that.
+const TRANSIENT_STORAGE = '2394';
+const faults = errors.filter((error) => error.errorCode !== TRANSIENT_STORAGE);
+if (faults.length > 0) throw new Error(faults.map((error) => error.formattedMessage).join(''));
 
 for (const [file, name, part] of WANTED) {
   const [target, code] = [here(`${name}.hex`), contracts[file][name].evm[part].object];

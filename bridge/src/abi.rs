@@ -144,6 +144,7 @@ sol! {
         function publish(Entry[] entries);
         function configure(Limits limits, Fee fee, bool restricted, address[] add, address[] remove);
         function setPaused(bool paused);
+        function pauseForEmergency();
         function beginEpoch(uint64 epoch);
         function cancel(bytes32 id);
         function refund(uint32 nonce, address recipient);
@@ -156,6 +157,7 @@ sol! {
         function left() returns (uint256 toLeave, uint256 toArrive);
         function allowList() returns (bool restricted, address[] accounts);
         function paused() returns (bool);
+        function isEmergency() returns (bool);
         function fee() returns (Fee);
         function epoch() returns (uint64);
         function epochBegan() returns (uint64);

@@ -38,6 +38,7 @@ impl SettingsChange {
 /// settings, or `None` if they already match. A large change of the allow-list takes several transactions.
 ///
 /// Validators and owners change in one transaction. Pending transfers then need the signatures of the new validators.
+/// No change ends an emergency pause.
 ///
 /// # Errors
 ///
@@ -91,7 +92,8 @@ pub fn next_change(
         calls.push(Call::new(contracts.hook, &configure));
     }
     effects.extend(differences.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-    if on_chain.paused && !desired.paused {
+    // In an emergency, an agent may run with a manifest that nobody has had the time to change.
+    if on_chain.paused && !on_chain.is_emergency && !desired.paused {
         calls.push(set_paused(false));
         effects.push("resume".to_owned());
     }

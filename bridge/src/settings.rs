@@ -29,6 +29,8 @@ pub struct OnChain {
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
     pub paused: bool,
+    /// Whether the agencies have made the present pause by hand. They must then also end it by hand.
+    pub is_emergency: bool,
     pub epoch: u64,
     /// The number of the block in which the epoch began. For epoch 0, that is the block that created the hook.
     pub epoch_began: u64,

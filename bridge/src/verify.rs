@@ -312,6 +312,7 @@ impl<'a> Reader<'a> {
             restricted: list.restricted,
             listed: list.accounts.into_iter().collect(),
             paused: self.get(hook, Hook::pausedCall).await?,
+            is_emergency: self.get(hook, Hook::isEmergencyCall).await?,
             epoch: self.get(hook, Hook::epochCall).await?,
             epoch_began: self.get(hook, Hook::epochBeganCall).await?,
             founding: Founding {

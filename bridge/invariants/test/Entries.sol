@@ -83,6 +83,7 @@ abstract contract Entries is Model {
         accounts[0] = address(attacker);
         forbid(side.hook, abi.encodeCall(IHook.configure, (IHook.Limits(1, 1, 1), IHook.Fee(0, 0), true, accounts, accounts)), safe);
         forbid(side.hook, abi.encodeCall(IHook.setPaused, (true)), safe);
+        forbid(side.hook, abi.encodeCall(IHook.pauseForEmergency, ()), safe);
         forbid(side.hook, abi.encodeCall(IHook.beginEpoch, (type(uint64).max)), safe);
         forbid(side.hook, abi.encodeCall(IHook.cancel, (bytes32(0))), safe);
         forbid(side.hook, abi.encodeCall(IHook.release, (address(attacker), 1)), safe);

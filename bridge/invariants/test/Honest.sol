@@ -3,7 +3,7 @@ pragma solidity 0.8.27;
 
 import {FOREIGN, HOME, IHook, vm} from "./Interfaces.sol";
 import {Model} from "./Model.sol";
-import {CALLBACK, EVERYTHING, FEE, FEE_ON_TOP, NO_RETURN_VALUE, RETURNS_FALSE} from "./OddToken.sol";
+import {CALLBACK, EARLY_CALLBACK, EVERYTHING, FEE, FEE_ON_TOP, NO_RETURN_VALUE, RETURNS_FALSE} from "./OddToken.sol";
 import {User} from "./Users.sol";
 
 /// The actions of honest users and agents, of the Safes, of the token's issuer, and of the clock.
@@ -22,7 +22,7 @@ abstract contract Honest is Model {
 
     /// Gives the token other habits and another block list, tries a transfer in each direction with them, and sometimes rebases.
     function changeToken(uint256 seed) external action(seed) {
-        uint256 habits = roll(64) & (NO_RETURN_VALUE | CALLBACK | EVERYTHING);
+        uint256 habits = roll(128) & (NO_RETURN_VALUE | CALLBACK | EARLY_CALLBACK | EVERYTHING);
         if (roll(3) == 0) habits |= FEE;
         if (roll(8) == 0) habits |= FEE_ON_TOP;
         if (roll(12) == 0) habits |= RETURNS_FALSE;
@@ -82,17 +82,18 @@ abstract contract Honest is Model {
         reopen();
         token.adopt(0, address(0));
         token.mint(sides[FOREIGN].router, takenByToken);
+        // The deposit comes first, because the lock takes none later in a transaction in which it has paid.
+        User user = new User();
+        uint256 amount = firstLimits.maximum;
+        fund(user, amount);
+        cross(FOREIGN, user, amount);
+        require(wrapped().balanceOf(address(user)) == amount, "a deposit has not arrived");
         for (uint256 i = 0; i < transfers.length; i++) {
             Transfer storage it = transfers[i];
             if (it.payments > 0) continue;
             if (it.isCancelled) require(refund(it), "a cancelled transfer cannot be refunded");
             else complete(it);
         }
-        User user = new User();
-        uint256 amount = firstLimits.maximum;
-        fund(user, amount);
-        cross(FOREIGN, user, amount);
-        require(wrapped().balanceOf(address(user)) == amount, "a deposit has not arrived");
         // The other half covers the fee.
         cross(HOME, user, amount / 2);
         require(token.balanceOf(address(user)) == amount / 2, "a withdrawal has not arrived");

@@ -3,13 +3,15 @@ pragma solidity 0.8.27;
 
 import {Entries} from "./Entries.sol";
 import {FOREIGN, HOME, IHook, IToken, Side, word} from "./Interfaces.sol";
-import {EVERYTHING} from "./OddToken.sol";
+import {EARLY_CALLBACK, EVERYTHING, FEE} from "./OddToken.sol";
 
 /// The actions of the hostile user and of the two hostile signers, who work together.
 abstract contract Hostile is Entries {
     uint256 private constant CURVE_ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141;
     /// The number of callbacks in progress.
     uint256 private nesting;
+    /// The amount that the attacker deposits in its next callback, or 0 for a random call.
+    uint256 private nestedDeposit;
 
     function hostileTransfer(uint256 seed) external action(seed) {
         for (uint256 i = 0; i < 3; i++) sendOddly();
@@ -45,6 +47,18 @@ abstract contract Hostile is Entries {
         attacker.act(side == FOREIGN ? address(token) : address(wrapped()), abi.encodeCall(IToken.transfer, (to, roll(100))));
     }
 
+    /// Deposits while the lock still holds a withdrawal that it is paying, so that the withdrawal hides the token's fee.
+    function depositDuringPayment(uint256 seed) external action(seed) {
+        uint256 amount = someAmount();
+        if (!send(HOME, attacker, transferRemote(HOME, address(attacker), amount))) return;
+        (uint256 habits, address blocked) = (token.habits(), token.blocked());
+        token.adopt(FEE | EARLY_CALLBACK, address(0));
+        nestedDeposit = amount;
+        deliver(transfers[transfers.length - 1], attacker, HONEST);
+        nestedDeposit = 0;
+        token.adopt(habits, blocked);
+    }
+
     /// Has a Safe execute a transaction that only the minority has signed.
     function forgeDecision(uint256 seed) external action(seed) {
         Side storage side = sides[roll(2)];
@@ -58,6 +72,10 @@ abstract contract Hostile is Entries {
 
     /// Makes one more hostile call while a call of the bridge is in progress. Only the attacker's callbacks call this.
     function reenter(string calldata place) external {
+        if (nestedDeposit > 0) {
+            if (!send(FOREIGN, attacker, transferRemote(FOREIGN, address(attacker), nestedDeposit))) note("deposit during a payment refused");
+            return;
+        }
         if (nesting == 2) return;
         nesting++;
         note(place);

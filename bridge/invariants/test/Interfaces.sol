@@ -39,6 +39,7 @@ interface IHook {
 
     function configure(Limits calldata, Fee calldata, bool restricted, address[] calldata add, address[] calldata remove) external;
     function setPaused(bool paused) external;
+    function pauseForEmergency() external;
     function beginEpoch(uint64 epoch) external;
     function cancel(bytes32 id) external;
     function refund(uint32 nonce, address recipient) external;

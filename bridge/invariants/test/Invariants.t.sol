@@ -81,7 +81,7 @@ contract Invariants {
 
     /// Tells Foundry the actions. One that is listed twice is chosen twice as often.
     function targetSelectors() external view returns (Target[] memory targets) {
-        bytes4[16] memory actions = [
+        bytes4[17] memory actions = [
             Honest.transfer.selector,
             Honest.relay.selector,
             Honest.relay.selector,
@@ -96,6 +96,7 @@ contract Invariants {
             Hostile.forgeDecision.selector,
             Hostile.strayDelivery.selector,
             Hostile.donate.selector,
+            Hostile.depositDuringPayment.selector,
             Entries.callForbidden.selector,
             Entries.callAnything.selector
         ];

@@ -12,6 +12,8 @@ uint256 constant CALLBACK = 8;
 uint256 constant EVERYTHING = 16;
 // A transfer moves nothing and returns false.
 uint256 constant RETURNS_FALSE = 32;
+// The token calls the recipient before it moves the amount.
+uint256 constant EARLY_CALLBACK = 64;
 
 /// The locked token. It can have any combination of the habits above, has a block list, and can rebase.
 contract OddToken {
@@ -59,6 +61,7 @@ contract OddToken {
         require(from != blocked && to != blocked, "the account is on the block list");
         if (has(RETURNS_FALSE)) return false;
         if (has(CALLBACK)) notify(from);
+        if (has(EARLY_CALLBACK)) notify(to);
         if (has(EVERYTHING) && amount == type(uint256).max) amount = balanceOf[from];
         uint256 onTop = has(FEE_ON_TOP) ? amount / 100 : 0;
         balanceOf[from] -= amount + onTop;

@@ -87,6 +87,29 @@ async fn a_pause_needs_the_threshold_and_is_not_replayed() {
 }
 
 #[tokio::test]
+async fn no_manifest_ends_an_emergency_pause() {
+    let rig = Rig::start().await;
+    let message = rig.begin(Foreign, rig.user.address(), 100).await;
+    let hook = rig.deployment.sides.home.hook;
+    let pause = Call::new(hook, &Hook::pauseForEmergencyCall);
+    rig.by_hand(Home, pause).await.unwrap();
+
+    let mut desired = rig.settings.clone();
+    desired.limits.minimum += U256::ONE;
+    for paused in [true, false] {
+        desired.paused = paused;
+        rig.change(Home, &desired, &rig.keys).await;
+        refused(rig.deliver(Foreign, &message).await, "paused");
+    }
+    assert_eq!(rig.verify(Home).await.unwrap().limits, desired.limits);
+
+    let resume = Call::new(hook, &Hook::setPausedCall { paused: false });
+    rig.by_hand(Home, resume).await.unwrap();
+    assert!(!rig.verify(Home).await.unwrap().is_emergency);
+    rig.deliver(Foreign, &message).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_long_allow_list_is_completed_and_removed_in_steps() {
     let list = (1..=200).map(Address::repeat_byte).collect();
     let rig = Rig::with(|it| it.allow_list = Some(list)).await;

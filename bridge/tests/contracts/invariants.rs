@@ -25,7 +25,7 @@ const INVARIANTS: [&str; 4] = [
 ];
 
 /// What must happen in at least one run. Otherwise the invariants might hold only because the handler achieves nothing.
-const OUTCOMES: [&str; 17] = [
+const OUTCOMES: [&str; 18] = [
     "deposit delivered",
     "withdrawal delivered",
     "delivery by the attacker",
@@ -41,6 +41,7 @@ const OUTCOMES: [&str; 17] = [
     "deposit without a return value",
     "deposit with a fee refused",
     "deposit of everything refused",
+    "deposit during a payment refused",
     "deficit after a rebase",
     "recipient on the block list",
 ];

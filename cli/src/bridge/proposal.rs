@@ -34,7 +34,7 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 /// What a proposal does.
 #[derive(Debug, Subcommand)]
 pub(super) enum Action {
-    /// Refuse all transfers and deliveries
+    /// Refuse all transfers and deliveries, until the agencies execute `resume`
     Pause(Chains),
     /// Accept transfers and deliveries again
     Resume(Chains),
@@ -188,16 +188,20 @@ async fn calls_of(
     action: &Action,
 ) -> anyhow::Result<Vec<(Side, Vec<Call>)>> {
     let hook = |side: Side| deployment.sides[side].hook;
-    let set_paused = |chains: &Chains, paused| {
+    let on_each = |chains: &Chains, call: &dyn Fn(Address) -> Call| {
         let sides = Side::BOTH.into_iter();
         sides
             .filter(|side| chains.chain.is_none_or(|it| Side::from(it) == *side))
-            .map(|side| (side, vec![Call::new(hook(side), &Hook::setPausedCall { paused })]))
+            .map(|side| (side, vec![call(hook(side))]))
             .collect()
     };
     let (side, calls) = match action {
-        Action::Pause(chains) => return Ok(set_paused(chains, true)),
-        Action::Resume(chains) => return Ok(set_paused(chains, false)),
+        Action::Pause(chains) => return Ok(on_each(chains, &|hook| Call::new(hook, &Hook::pauseForEmergencyCall))),
+        Action::Resume(chains) => {
+            return Ok(on_each(chains, &|hook| {
+                Call::new(hook, &Hook::setPausedCall { paused: false })
+            }));
+        }
         Action::Cancel { transaction } => {
             let mut transfers = transfer::of_transaction(context, *transaction).await?;
             transfers.retain(|it| !it.stage.has_ended());
@@ -372,7 +376,7 @@ async fn check_restricted(context: &BridgeContext, deployment: &Deployment, prop
 fn is_routine(deployment: &Deployment, side: Side, calls: &[Call]) -> bool {
     let calls: Option<Vec<_>> = calls.iter().map(|call| hook_call(deployment, side, call)).collect();
     match calls.as_deref() {
-        Some([HookCalls::setPaused(_) | HookCalls::collectFees(_)]) => true,
+        Some([HookCalls::pauseForEmergency(_) | HookCalls::setPaused(_) | HookCalls::collectFees(_)]) => true,
         Some(all @ [HookCalls::refund(first), ..]) => all
             .iter()
             .all(|it| matches!(it, HookCalls::refund(it) if it.recipient == first.recipient)),
@@ -409,18 +413,6 @@ pub(super) async fn execute(
     }
     if format == Format::Json {
         output::json(&executed)?;
-    }
-    let pauses = |proposed: &Proposed| {
-        let mut calls = proposed
-            .calls
-            .iter()
-            .filter_map(|call| hook_call(&deployment, proposed.chain, call));
-        calls.any(|call| matches!(call, HookCalls::setPaused(it) if it.paused))
-    };
-    if failures.len() < proposal.transactions.len() && proposal.transactions.iter().any(pauses) {
-        output::line_to_stderr(
-            "warning: running agents resume the bridge, unless their agencies have applied spec.paused and it has reached them",
-        );
     }
     ensure!(failures.is_empty(), "{}", failures.join("; "));
     Ok(())
@@ -548,7 +540,10 @@ fn tokens(token: Option<&Token>, units: U256) -> String {
 fn describe_call(deployment: &Deployment, side: Side, call: &Call, token: Option<&Token>) -> String {
     let contracts = &deployment.sides[side];
     match hook_call(deployment, side, call) {
-        Some(HookCalls::setPaused(it)) if it.paused => "pause the bridge".to_owned(),
+        Some(HookCalls::pauseForEmergency(_)) => "pause the bridge until it is resumed by hand".to_owned(),
+        Some(HookCalls::setPaused(it)) if it.paused => {
+            "pause the bridge, but let the agents resume it, even after an emergency pause".to_owned()
+        }
         Some(HookCalls::setPaused(_)) => "resume the bridge".to_owned(),
         Some(HookCalls::cancel(it)) => format!("cancel the {} with the id {}", side.other().transfer(), it.id),
         Some(HookCalls::refund(it)) => format!(
@@ -607,8 +602,8 @@ mod tests {
         let deployment = Deployment::new(Address::ZERO, Sides { foreign: 1, home: 2 }, founders);
         let contracts = deployment.sides.foreign;
         let describe = |call: &Call| describe_call(&deployment, Side::Foreign, call, None);
-        let pause = Call::new(contracts.hook, &Hook::setPausedCall { paused: true });
-        assert_eq!(describe(&pause), "pause the bridge");
+        let pause = Call::new(contracts.hook, &Hook::pauseForEmergencyCall);
+        assert_eq!(describe(&pause), "pause the bridge until it is resumed by hand");
         let release = Call::new(
             contracts.hook,
             &Hook::releaseCall {

@@ -41,7 +41,8 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
                 "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
                 "limits": set.limits, "fee": set.fee, "leftToday": sums.left,
-                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "epoch": set.epoch,
+                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused,
+                "emergencyPause": set.is_emergency, "epoch": set.epoch,
                 "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe.nonce,
             })
         });
@@ -62,7 +63,12 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     };
     let state = closure.map_or("open", Closure::state);
     row("state", &|it| {
-        if settings[it].paused { "paused" } else { state }.to_owned()
+        let state = match (settings[it].paused, settings[it].is_emergency) {
+            (true, true) => "paused by hand",
+            (true, false) => "paused",
+            (false, _) => state,
+        };
+        state.to_owned()
     });
     row("chain id", &|it| deployment.sides[it].chain_id.to_string());
     row("token", &|it| deployment.token_on(it).to_string());

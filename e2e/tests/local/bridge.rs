@@ -290,10 +290,12 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     );
     assert_eq!(bridge.balance(Side::Foreign, ALICE).await.unwrap(), amount);
 
-    // The manifest does not ask for a pause, so the agents resume. They never mint the returned deposit.
+    // The manifest does not ask for a pause, but the agents leave this one alone. They never mint the returned deposit.
     bridged.consortium.up().await.unwrap();
+    assert!(bridged.command("status").await.unwrap().contains("paused by hand"));
+    follow("## Resume the bridge").await;
     let is_open = || async { !bridged.command("status").await.unwrap().contains("refused") };
-    until("the agents to resume", PATIENCE, is_open).await.unwrap();
+    until("the bridge to open", PATIENCE, is_open).await.unwrap();
     assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
     assert_eq!(bridge.balance(Side::Home, ALICE).await.unwrap(), U256::ZERO);
 
