@@ -132,7 +132,7 @@ for kind in "${kinds[@]}"; do
   found=yes
   if [ "$kind" = local ]; then
     scripts/setup.sh clients postgres
-    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb vault seaweedfs azurite fake-gcs
+    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb vault seaweedfs azurite fake-gcs go-sdk etl geth
     step 'build' cargo build --workspace --bins
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks

@@ -35,6 +35,9 @@
 #   scripts/setup.sh poco      iExec's contracts, for the home chain
 #   scripts/setup.sh hyperlane Hyperlane's command line, which reads a bridge
 #   scripts/setup.sh slither   Slither, which analyses the bridge's contracts
+#   scripts/setup.sh go-sdk    the test program for FISCO's go-sdk
+#   scripts/setup.sh etl       ethereum-etl, which exports traces
+#   scripts/setup.sh geth      a current geth, whose state a test moves into a group
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
@@ -197,6 +200,11 @@ go_client() {
   (cd "$root/e2e/clients/go" && go build -o "$go_clients" .)
 }
 
+fisco_go_client() {
+  mkdir -p "$cache/bin"
+  (cd "$root/e2e/clients/fisco-go" && go build -o "$cache/bin/fisco-go" .)
+}
+
 # Both as built by the maintainers of a public tool chain, at the hashes in the file; from source where that fails.
 check_tools() {
   local wanted=$root/scripts/setup/tools.txt stamp=$tools/.installed
@@ -230,6 +238,13 @@ geth() {
     "github.com/ethereum/go-ethereum/cmd/geth@v$version" 2>&1); then
     say "geth $version is missing: ${said##*$'\n'}; peers will say 'not run'"
   fi
+}
+
+# The release above cannot dump its state.
+current_geth() {
+  local version=1.17.10
+  local folder=$cache/bin/geth-$version
+  [ -x "$folder/geth" ] || GOBIN=$folder go install "github.com/ethereum/go-ethereum/cmd/geth@v$version"
 }
 
 mdbook() {
@@ -371,6 +386,9 @@ for part in "$@"; do
     bridge) step "Hyperlane's and Safe's contracts" bridge_contracts ;;
     hyperlane) step "npm packages (Hyperlane's command line)" npm_packages hyperlane ;;
     slither) step 'Python packages (Slither)' python_packages "$root/scripts/setup/slither.txt" "$cache/slither" ;;
+    go-sdk) step "Go modules (FISCO's go-sdk)" fisco_go_client ;;
+    etl) step 'Python packages (ethereum-etl)' python_packages "$root/scripts/setup/ethereum-etl.txt" "$cache/ethereum-etl" ;;
+    geth) step 'geth (the first time takes some minutes)' current_geth ;;
     checks) checks ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
@@ -386,7 +404,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, slither, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, slither, go-sdk, etl, geth, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

@@ -11,7 +11,7 @@ use crate::backend::Backend;
 use crate::status::{NamespaceStatus, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
-use crate::{ExitStatus, bridge, console, describe_error, doctor, founding, recover, store, vote};
+use crate::{ExitStatus, bridge, console, describe_error, doctor, founding, recover, state, store, vote};
 
 /// The pause between two queries of `status --watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -20,7 +20,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// and how it opens backends from those options.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Program: Sized {
-    /// The additional options of `recover`, `console` and `bridge`.
+    /// The additional options of `recover`, `console`, `state` and `bridge`.
     type NamespaceOptions: Args + Debug;
     /// The additional options of `init` and the invitation commands.
     type FoundingOptions: Args + Debug;
@@ -91,6 +91,9 @@ pub enum Command<P: Program> {
         #[command(flatten)]
         options: P::NamespaceOptions,
     },
+    /// Move the state of another chain, or of a group, into a new group
+    #[command(subcommand)]
+    State(state::Command<P::NamespaceOptions>),
     /// Check the database servers that hold the nodes' ledgers
     Store {
         #[command(subcommand)]
@@ -128,6 +131,13 @@ impl<P: Program> Command<P> {
             }
             Self::Console { args, options } => {
                 return console::run(open(Selection::Namespace(options)).await?, args, format).await;
+            }
+            Self::State(state::Command::Import(args)) => state::import(args, format),
+            Self::State(state::Command::Export { args, options }) => {
+                state::export(&*open(Selection::Namespace(options)).await?, args, format).await
+            }
+            Self::State(state::Command::Load { args, options }) => {
+                state::load(&*open(Selection::Namespace(options)).await?, args, format).await
             }
             Self::Store {
                 args: store::Command::Verify(args),

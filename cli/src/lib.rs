@@ -15,6 +15,7 @@
 //!
 //! - `command` declares and dispatches the shared commands, and `outcome` turns their results into exit codes.
 //! - `backend` defines the input and output operations on a namespace.
+//! - `state` makes and loads the snapshots with which a group can begin.
 //! - `status` builds the model of a namespace's state that the commands and the web console read.
 //!
 //! The commands:
@@ -60,6 +61,7 @@ pub mod privacy;
 pub mod recover;
 pub mod resume;
 pub mod sdk;
+pub mod state;
 pub mod status;
 pub mod store;
 pub mod terminal;

@@ -425,6 +425,11 @@ spec:
                     - Keccak256
                     - SM3
                     type: string
+                  fiscoSemantics:
+                    description: |-
+                      Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, and `selfdestruct` ends a contract of
+                      any age. Block headers and the Ethereum JSON-RPC API still use seconds.
+                    type: boolean
                   gasLimit:
                     default: 300000000
                     description: |-
@@ -443,11 +448,6 @@ spec:
                     nullable: true
                     pattern: ^0x[0-9a-f]{64}$
                     type: string
-                  millisecondTimestamps:
-                    description: |-
-                      Makes `block.timestamp` count milliseconds, as contracts written for FISCO BCOS expect. Block headers and the
-                      Ethereum JSON-RPC API still use seconds.
-                    type: boolean
                   permissions:
                     description: |-
                       The initial access control: which clients may read, and which accounts may send transactions and deploy
@@ -535,6 +535,35 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: set
+                  snapshot:
+                    description: |-
+                      The state of another chain or group, of any size, with which this group begins. `althing state import` and `althing state
+                      export` print this field. The group serves no client until the snapshot is loaded. Not allowed with `accounts`.
+                    nullable: true
+                    properties:
+                      hash:
+                        description: The hash of the snapshot, `0x` and 64 hex digits.
+                        maxLength: 66
+                        minLength: 66
+                        pattern: ^0x[0-9a-f]{64}$
+                        type: string
+                      sourceBlock:
+                        description: The number of the source chain's last block. It is only a record.
+                        format: int64
+                        maximum: 9007199254740991.0
+                        minimum: 0.0
+                        nullable: true
+                        type: integer
+                      sourceBlockHash:
+                        description: The hash of that block, `0x` and 64 hex digits.
+                        maxLength: 66
+                        minLength: 66
+                        nullable: true
+                        pattern: ^0x[0-9a-f]{64}$
+                        type: string
+                    required:
+                    - hash
+                    type: object
                   snapshotInterval:
                     description: |-
                       The number of blocks between two state snapshots. New nodes join by downloading a snapshot. Every node reads its
@@ -1096,7 +1125,7 @@ spec:
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
         - message: "spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) && (!has(self.spec.genesis.snapshotInterval) || self.spec.genesis.snapshotInterval == oldSelf.spec.genesis.snapshotInterval) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.fiscoSemantics) && self.spec.genesis.fiscoSemantics) == (has(oldSelf.spec.genesis.fiscoSemantics) && oldSelf.spec.genesis.fiscoSemantics) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) && (!has(self.spec.genesis.snapshotInterval) || self.spec.genesis.snapshotInterval == oldSelf.spec.genesis.snapshotInterval) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.snapshot) == has(oldSelf.spec.genesis.snapshot) && (!has(self.spec.genesis.snapshot) || self.spec.genesis.snapshot == oldSelf.spec.genesis.snapshot) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true
     subresources:

@@ -130,7 +130,7 @@ pub fn group() -> Group {
         gas_limit: 300_000_000,
         block_bytes: 4 * 1024 * 1024,
         evm_hash: crate::v1alpha1::EvmHash::Keccak256,
-        millisecond_timestamps: false,
+        fisco_semantics: false,
         privacy_contracts: false,
         permissions: None,
         accounts: vec![],
@@ -138,6 +138,7 @@ pub fn group() -> Group {
             seats: vec![seat("agency-a"), seat("agency-b")],
             threshold: 50,
         }),
+        snapshot: None,
         predeploys: vec![Predeploy::Multicall3, Predeploy::Create2],
         hash: None,
     };

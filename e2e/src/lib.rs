@@ -30,6 +30,7 @@ mod process;
 mod rng;
 mod rpc;
 mod session;
+pub mod table;
 mod times;
 // The operator's file, and not its crate, which the harness would have to wait for in every build.
 #[path = "../../operator/kubernetes/src/tls_provider.rs"]

@@ -32,7 +32,8 @@ pub async fn deploy(owner: &Account, rpc: &Rpc, symbol: &str, supply: U256) -> a
     receipt.contract_address.context("the token's address")
 }
 
-fn creation(owner: Address, symbol: &str, supply: U256) -> anyhow::Result<Bytes> {
+/// Returns the code that creates a token whose whole supply belongs to `owner`.
+pub fn creation(owner: Address, symbol: &str, supply: U256) -> anyhow::Result<Bytes> {
     let path = repository().join(ARTIFACT);
     let text = std::fs::read(&path)
         .with_context(|| format!("read {}; scripts/setup.sh clients fetches it", path.display()))?;

@@ -42,6 +42,11 @@ pub fn key_warning(accounts: &Accounts) -> Option<String> {
     })
 }
 
+/// Returns whether the private key of `account` is one that tools and tutorials publish.
+pub fn has_well_known_key(account: &Address) -> bool {
+    WELL_KNOWN.contains(account)
+}
+
 static WELL_KNOWN: LazyLock<BTreeSet<Address>> = LazyLock::new(|| {
     let tiny = [Cryptography::Standard, Cryptography::Sm]
         .into_iter()

@@ -10,9 +10,9 @@ use althing_crds::v1alpha1::{
     ConsensusType, EvmHash as SpecEvmHash, GroupGenesis, Predeploy as SpecPredeploy, StateType,
 };
 use althing_types::genesis::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, Genesis, PROTOCOL_VERSION_DEFAULT,
-    Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, canonical_document, default_evm_chain_id, differences,
-    parse_canonical,
+    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, Genesis, GenesisSnapshot,
+    PROTOCOL_VERSION_DEFAULT, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, canonical_document,
+    default_evm_chain_id, differences, parse_canonical,
 };
 use althing_types::permissions::Permissions;
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
@@ -158,7 +158,7 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
         evm_chain_id,
         evm_hash,
         evm_options: EvmOptions {
-            millisecond_timestamps: spec.millisecond_timestamps,
+            fisco_semantics: spec.fisco_semantics,
             privacy_contracts: spec.privacy_contracts,
         },
         gas_limit: number("spec.genesis.gasLimit", spec.gas_limit)?,
@@ -166,7 +166,31 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
         committee: committee(spec, inputs)?,
         permissions: initial_permissions(spec, inputs)?,
         predeploys: spec.predeploys.iter().map(predeploy).collect(),
+        snapshot: snapshot(spec)?,
     })
+}
+
+fn snapshot(spec: &GroupGenesis) -> Outcome<Option<GenesisSnapshot>> {
+    let Some(snapshot) = &spec.snapshot else {
+        return Ok(None);
+    };
+    if !spec.accounts.is_empty() {
+        let accepted = "either accounts or a snapshot; put the accounts into the snapshot";
+        return Err(Hold::field("spec.genesis.accounts", "given with a snapshot", accepted));
+    }
+    let hash = |field: &str, text: &String| {
+        text.parse()
+            .map_err(|_| Hold::field(field, text, "0x and 64 hex digits"))
+    };
+    let block = |number| {
+        u64::try_from(number).map_err(|_| Hold::field("spec.genesis.snapshot.sourceBlock", number, "a block number"))
+    };
+    let block_hash = |text| hash("spec.genesis.snapshot.sourceBlockHash", text);
+    Ok(Some(GenesisSnapshot {
+        hash: hash("spec.genesis.snapshot.hash", &snapshot.hash)?,
+        source_block: snapshot.source_block.map(block).transpose()?,
+        source_block_hash: snapshot.source_block_hash.as_ref().map(block_hash).transpose()?,
+    }))
 }
 
 /// Converts the consensus protocol of a manifest into that of a genesis document.

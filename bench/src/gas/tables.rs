@@ -28,7 +28,7 @@ fn step(to: Address, call: impl SolCall) -> Step {
 
 /// The n-th handle of a transaction, from 1.
 fn handle(n: u32) -> Address {
-    Address::left_padding_from(&(0x1_0000 + n).to_be_bytes())
+    althing_types::genesis::handle_address(n.into())
 }
 
 /// A key of 32 bytes. A program overwrites it with a number.

@@ -199,7 +199,7 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
     report.add_fact("group ID", &spec.group_id.to_string());
     report.add_fact("sealers", &spec.genesis.sealers.join(", "));
     for (option, is_on) in [
-        ("millisecondTimestamps", spec.genesis.millisecond_timestamps),
+        ("fiscoSemantics", spec.genesis.fisco_semantics),
         ("privacyContracts", spec.genesis.privacy_contracts),
     ] {
         if is_on {
@@ -382,7 +382,7 @@ mod tests {
             text.contains("privacyContracts") && !text.contains("millisecond"),
             "{text}"
         );
-        group.spec.genesis.millisecond_timestamps = true;
-        assert!(block(&of_group("g", &group)).contains("millisecondTimestamps"));
+        group.spec.genesis.fisco_semantics = true;
+        assert!(block(&of_group("g", &group)).contains("fiscoSemantics"));
     }
 }

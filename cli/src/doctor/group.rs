@@ -14,12 +14,31 @@ use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform
 pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
     let of_group = |group| {
         let stopped = without_quorum(status, group).or_else(|| standstill(status, group));
-        let found = stopped.into_iter().chain(undeclared::examine(status, group));
+        let found = stopped
+            .into_iter()
+            .chain(loading(status, group))
+            .chain(undeclared::examine(status, group));
         found.chain(outside(status, group, admissions))
     };
     // During a fork the other branch's nodes look like faulty ones, and the advice for those would do harm.
     let unforked = status.groups.iter().filter(|group| !group.forked);
     unforked.flat_map(of_group).collect()
+}
+
+/// Reports a group that has not loaded the snapshot that the genesis names.
+fn loading(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
+    let progress = status.loading(group.id)?;
+    let advice = format!(
+        "one agency runs {} state load FILE --group {}, or copies the file to snapshots/HASH in its backup target (docs/operations/moving-state.md)",
+        status.platform.program(),
+        group.id
+    );
+    Some(Finding::problem(
+        Subject::Group(group.id),
+        Symptom::SnapshotNotLoaded,
+        progress.to_owned(),
+        advice,
+    ))
 }
 
 /// Warns about each node that the manifests assign to `group`, but that is not a member on the chain because it is

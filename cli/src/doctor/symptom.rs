@@ -50,6 +50,8 @@ pub enum Symptom {
     PowerConcentrated { alone: Vec<AgencyPowers> },
     #[error("makes no blocks, although transactions have waited for half a minute")]
     ConsensusStalled,
+    #[error("serves no client until its snapshot is loaded")]
+    SnapshotNotLoaded,
     #[error("the group has forked at block {height}")]
     Forked { height: u64 },
     #[error("the group is halted on this node")]

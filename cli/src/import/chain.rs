@@ -91,6 +91,17 @@ impl<'a> Chain<'a> {
                     .push((folder, genesis, config));
             }
         }
+        let is_encryption = |lost: &String| {
+            ["storage_security.enable=true", "data_secure.enable=true"]
+                .iter()
+                .any(|it| lost.starts_with(it))
+        };
+        for folder in found.nodes.iter().filter(|it| it.config.lost.iter().any(is_encryption)) {
+            chain.warnings.push(format!(
+                "{}: disk encryption is dropped, so the new node would store its ledgers in the clear; set spec.encryption before it first starts",
+                folder.config.file
+            ));
+        }
         if let Some(folder) = found.nodes.iter().find(|it| !it.config.value.whitelist.is_empty()) {
             chain.warnings.push(format!(
                 "{}: certificate_whitelist is dropped on all nodes, so each admits every node of the consortium; list the new nodeIDs in spec.p2p.allow",

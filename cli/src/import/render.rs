@@ -164,7 +164,7 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
     # The hash of FISCO's compiler for this edition.
     evmHash: {hash}
     # block.timestamp is in milliseconds, as on FISCO. Contracts written for Ethereum expect seconds.
-    millisecondTimestamps: true
+    fiscoSemantics: true
     # Paillier addition, group signatures and ring signatures. They are not audited: remove this unless you need them.
     privacyContracts: true
 "

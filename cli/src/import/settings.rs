@@ -169,7 +169,9 @@ fn substitute(section: &str, key: &str, found: &str, accepted: &str) -> Option<S
         ("consensus", "consensus_type") if found.eq_ignore_ascii_case("rpbft") => {
             Some("there is no rPBFT; the group gets PBFT, in which all sealers vote".to_owned())
         }
-        ("storage", "type") => Some("every node keeps its ledgers in RocksDB".to_owned()),
+        ("storage", "type") => {
+            Some("the node gets RocksDB; for PostgreSQL or MongoDB, see docs/operations/storage.md".to_owned())
+        }
         ("chain" | "group" | "flow_control" | "network_security" | "secure", _) => None,
         _ => (is_number || section == "log").then(|| format!("accepted is {accepted}, so the default applies")),
     }

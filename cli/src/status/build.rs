@@ -299,6 +299,7 @@ impl Observation {
             abstains: gauge(ABSTAINING) > 0.0,
             stalled: open.is_some_and(|open| open.stalled),
             forked: open.is_some_and(|open| open.forked_at.is_some()),
+            loading: open.and_then(|open| open.loading.clone()),
             past: open.and_then(|open| open.past.clone()),
             history: open.map(|open| open.history.clone()),
             store: report.and_then(|report| report.stores.get(&id)).cloned(),

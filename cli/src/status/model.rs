@@ -155,6 +155,9 @@ pub struct MemberState {
     pub stalled: bool,
     /// Whether the node has evidence of a fork: two different certified blocks at one height.
     pub forked: bool,
+    /// How far the snapshot that the genesis names is loaded, as a sentence. It is `None` once the group serves its users.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loading: Option<String>,
     /// The state of the external database that holds this ledger, if the node uses one and has responded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreStatus>,
@@ -405,6 +408,12 @@ impl NamespaceStatus {
     /// Returns this namespace's nodes that run a group or are configured to, each with its state in that group.
     pub fn hosts(&self, id: GroupId) -> impl Iterator<Item = (&NodeState, &MemberState)> {
         self.members(id).filter(|(_, member)| member.is_hosted())
+    }
+
+    /// Returns how far a group is with its genesis snapshot, unless the member with the most blocks has loaded it.
+    pub fn loading(&self, id: GroupId) -> Option<&str> {
+        let (_, newest) = self.members(id).max_by_key(|(_, member)| member.height)?;
+        newest.loading.as_deref()
     }
 }
 

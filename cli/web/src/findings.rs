@@ -102,6 +102,7 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::NoPeers => "没有已连接的对端",
         Symptom::RefusedByPeer => "被对端拒绝",
         Symptom::ConsensusStalled => "交易已等待半分钟，仍未出块",
+        Symptom::SnapshotNotLoaded => "快照加载完成之前，不为客户端提供服务",
         Symptom::Halted => "群组已在此节点上中止",
         Symptom::GroupStopped => "群组已声明，但未在此节点上运行",
         Symptom::Joining => "节点正在加入群组",

@@ -25,8 +25,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state \
     && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes \
     && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash \
-    && (has(self.spec.genesis.millisecondTimestamps) && self.spec.genesis.millisecondTimestamps) \
-    == (has(oldSelf.spec.genesis.millisecondTimestamps) && oldSelf.spec.genesis.millisecondTimestamps) \
+    && (has(self.spec.genesis.fiscoSemantics) && self.spec.genesis.fiscoSemantics) \
+    == (has(oldSelf.spec.genesis.fiscoSemantics) && oldSelf.spec.genesis.fiscoSemantics) \
     && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) \
     == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) \
     && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) \
@@ -37,6 +37,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) \
     && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) \
     && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) \
+    && has(self.spec.genesis.snapshot) == has(oldSelf.spec.genesis.snapshot) \
+    && (!has(self.spec.genesis.snapshot) || self.spec.genesis.snapshot == oldSelf.spec.genesis.snapshot) \
     && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) \
     && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) \
     && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) \
@@ -171,10 +173,10 @@ pub struct GroupGenesis {
     /// cryptography.
     #[serde(default)]
     pub evm_hash: EvmHash,
-    /// Makes `block.timestamp` count milliseconds, as contracts written for FISCO BCOS expect. Block headers and the
-    /// Ethereum JSON-RPC API still use seconds.
+    /// Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, and `selfdestruct` ends a contract of
+    /// any age. Block headers and the Ethereum JSON-RPC API still use seconds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub millisecond_timestamps: bool,
+    pub fisco_semantics: bool,
     /// Adds the system contracts for Paillier addition, group signatures and ring signatures. They are not audited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub privacy_contracts: bool,
@@ -193,6 +195,10 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096))]
     pub accounts: Vec<GenesisAccount>,
+    /// The state of another chain or group, of any size, with which this group begins. `althing state import` and `althing state
+    /// export` print this field. The group serves no client until the snapshot is loaded. Not allowed with `accounts`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot: Option<GenesisSnapshot>,
     /// The standard contracts to install in block 0 at their usual addresses: Multicall3, the deterministic CREATE2
     /// deployer, or the ERC-1820 registry.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -204,6 +210,23 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub hash: Option<String>,
+}
+
+/// The state with which a group begins, and the block of the source chain from which it was taken.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct GenesisSnapshot {
+    /// The hash of the snapshot, `0x` and 64 hex digits.
+    #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
+    pub hash: String,
+    /// The number of the source chain's last block. It is only a record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 9_007_199_254_740_991_i64))]
+    pub source_block: Option<i64>,
+    /// The hash of that block, `0x` and 64 hex digits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
+    pub source_block_hash: Option<String>,
 }
 
 const fn gas_limit() -> i64 {

@@ -44,8 +44,8 @@ pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKube
 pub use genesis_account::GenesisAccount;
 pub use group::{
     AgencyRequests, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
-    GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupService,
-    GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
+    GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, GenesisSnapshot, Group, GroupGenesis,
+    GroupLocal, GroupService, GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
 pub use node::{
     ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService,

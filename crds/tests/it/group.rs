@@ -49,8 +49,9 @@ fn changes() -> Vec<(&'static str, Value)> {
         ("/spec/genesis/gasLimit", json!(20_000_000)),
         ("/spec/genesis/blockBytes", json!(65_536)),
         ("/spec/genesis/evmHash", json!("SM3")),
-        ("/spec/genesis/millisecondTimestamps", json!(true)),
+        ("/spec/genesis/fiscoSemantics", json!(true)),
         ("/spec/genesis/privacyContracts", json!(true)),
+        ("/spec/genesis/snapshot", json!({"hash": format!("0x{:064}", 1)})),
         (
             "/spec/genesis/accounts",
             json!([{"address": format!("0x{:040}", 1), "balance": "1"}]),

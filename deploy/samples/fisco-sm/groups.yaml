@@ -18,6 +18,6 @@ spec:
     # The hash that the contracts' compiler uses: Keccak256, or SM3 for FISCO's SM compilers (docs/contracts.md).
     evmHash: SM3
     # block.timestamp is in milliseconds, as on FISCO. Contracts written for Ethereum expect seconds.
-    millisecondTimestamps: true
+    fiscoSemantics: true
     # Paillier addition, group signatures and ring signatures (docs/privacy.md). They are not audited: remove this unless you need them.
     privacyContracts: true

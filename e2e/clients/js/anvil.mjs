@@ -84,6 +84,8 @@ async function both(view, method, ...params) {
 const receiptView = ({ status, gasUsed, logs }) => ({ status, gasUsed, logs: logs.map(({ address, topics, data }) => ({ address, topics, data })) });
 // As the gas of the outermost call, the group and geth give the transaction's limit, and anvil what is left after its intrinsic gas.
 const callsView = ({ gas: _, ...frame }) => JSON.parse(JSON.stringify(frame), (key, value) => (key === 'error' && WORDS[value]) || value);
+// The blocks differ, because anvil has one for each transaction.
+const parityView = (traces) => traces.map(({ blockHash: _, blockNumber: __, transactionPosition: ___, ...trace }) => trace);
 const stepsView = ({ failed, gas, structLogs }) => ({
   failed, gas, steps: structLogs.map(({ pc, gas, depth, stack }) => ({ pc, gas, depth, stack })),
 });
@@ -109,10 +111,14 @@ async function mine() {
       await anvil('evm_mine', Number(timestamp));
     }
     const ofBlock = await group('debug_traceBlockByNumber', number, CALLS);
+    const flatOfBlock = await group('trace_block', number);
+    deepStrictEqual(await group('trace_filter', { fromBlock: number, toBlock: number }), flatOfBlock);
     for (const hash of members.map(keccak256)) {
       await both(receiptView, 'eth_getTransactionReceipt', hash);
       const trace = await both(callsView, 'debug_traceTransaction', hash, CALLS);
       deepStrictEqual(callsView(ofBlock.find(({ txHash }) => txHash === hash).result), trace);
+      const flat = await both(parityView, 'trace_transaction', hash);
+      deepStrictEqual(parityView(flatOfBlock.filter(({ transactionHash }) => transactionHash === hash)), flat);
       traces.push({ hash, ...trace });
     }
   }

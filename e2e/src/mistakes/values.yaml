@@ -48,6 +48,7 @@ around:
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
+    genesis.snapshot: {hash: "0x2222222222222222222222222222222222222222222222222222222222222222"}
     genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
     "local.acceptedPowers[]": {agency: agency-a, powers: [MakeBlocks]}
   Node:
@@ -226,9 +227,9 @@ values:
     genesis.consensus.type: {usual: Raft, wrong: Aura}
     genesis.evmChainId: {usual: 31337, others: "$ledgergroup/group-1/spec/groupId"}
     genesis.evmHash: {wrong: SM3}
+    genesis.fiscoSemantics: {usual: true}
     genesis.gasLimit: {usual: 100000000, small: 10000000, large: 9007199254740991}
     genesis.hash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222", others: "$ledgergroup/group-2/status/genesisHash"}
-    genesis.millisecondTimestamps: {usual: true}
     genesis.permissions.deploy: {usual: [agency/agency-a], wrong: [agency/nobody]}
     genesis.permissions.read: {usual: [everybody], wrong: [somebody]}
     genesis.permissions.send: {usual: [everybody], wrong: [certificate/agency-a/sdk]}
@@ -236,6 +237,9 @@ values:
     genesis.privacyContracts: {usual: true}
     genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}
+    genesis.snapshot.hash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222"}
+    genesis.snapshot.sourceBlock: {usual: 1200, large: 9007199254740991}
+    genesis.snapshot.sourceBlockHash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222"}
     genesis.snapshotInterval: {usual: 1000, small: 10, large: 1000000}
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}

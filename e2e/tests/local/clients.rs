@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, U256, address};
 use althing_e2e::{Consortium, Edition, Manifests, cache, repository, run, token};
+use serde_json::json;
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
@@ -118,6 +119,39 @@ async fn receipts_and_traces_equal_anvils() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_thousand_random_programs_run_as_on_anvil() {
     equals_anvil("1000").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ethereum_etl_exports_traces() {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(1, 1)).await.unwrap();
+    let rpc = consortium.member(0).unwrap().rpc(1).unwrap();
+    let owner = consortium.account("an owner", &rpc).await.unwrap();
+    let token = token::deploy(&owner, &rpc, "TRD", U256::from(10)).await.unwrap();
+    // The second transfer exceeds the balance.
+    for nonce in [1, 2] {
+        let (raw, hash) = token::transfer(&owner, nonce, token, Address::repeat_byte(7), 6);
+        rpc.send_raw(&raw).await.unwrap();
+        rpc.mined(hash, PATIENCE).await.unwrap();
+    }
+    let file = consortium.scratch().join("traces.json");
+    let last = rpc.height().await.unwrap().to_string();
+    let mut etl = Command::new(cache().unwrap().join("ethereum-etl/bin/ethereumetl"));
+    etl.args(["export_traces", "--start-block", "0", "--end-block", &last]);
+    etl.args(["--provider-uri", rpc.url(), "--output"]).arg(&file);
+    run(&mut etl, PATIENCE).await.unwrap();
+    let text = std::fs::read_to_string(file).unwrap();
+    let mut traces: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    traces.retain(|trace| trace["to_address"] == format!("{token:#x}"));
+    traces.sort_by_key(|trace| trace["block_number"].as_u64());
+    let outcomes: Vec<_> = traces
+        .iter()
+        .map(|it| json!([it["trace_type"], it["status"], it["error"]]))
+        .collect();
+    assert_eq!(
+        json!(outcomes),
+        json!([["create", 1, null], ["call", 1, null], ["call", 0, "Reverted"]])
+    );
 }
 
 /// Accounts of the SM edition sign what Ethereum's clients cannot; everything that needs no signature works as ever.

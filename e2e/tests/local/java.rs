@@ -18,7 +18,7 @@ spec: {consortium: trade, approval: Manifest}
 
 /// node-0 of agency-a and node-1 of agency-b, each with the folder of an application.
 pub(crate) struct TwoAgencies {
-    consortium: Consortium,
+    pub(crate) consortium: Consortium,
     manifests: TempDir,
     pub(crate) nodes: Vec<Member>,
     pub(crate) folders: [SdkFolder; 2],

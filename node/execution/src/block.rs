@@ -6,16 +6,19 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use althing_types::{Bloom, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader};
+use althing_types::{
+    Bloom, Bytes, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader,
+};
 use revm::context::JournalTr;
 
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::genesis_snapshot::{Chunk, Gate};
 use crate::parallel::{ParallelReport, Progress, Speculator, Workers};
 use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
-use crate::receipt::{BloomHashes, receipt};
+use crate::receipt::{BloomHashes, receipt, status};
 use crate::state::{AncestorPolicy, StateCache};
-use crate::transaction::{check_group, environment, reason};
+use crate::transaction::{check_group, environment, intrinsic_gas, reason};
 use crate::{BlockContext, InvalidReason, Limit, Rules};
 
 /// The result of executing a block.
@@ -80,6 +83,8 @@ struct Execution<'a> {
     /// The replay protection ids of the FISCO transactions in this block so far.
     random_ids: HashSet<RandomId>,
     machine: Machine<'a>,
+    /// The rule for the time in which a genesis snapshot is loaded, or `None` before the first transaction.
+    gate: Option<Gate>,
     receipts: Vec<Receipt>,
     work: Vec<u64>,
     memory_bytes: Vec<usize>,
@@ -117,6 +122,7 @@ impl<'a> Execution<'a> {
             used,
             random_ids: HashSet::new(),
             machine: machine(rules, block, rules.block_env(block), cache, cancel),
+            gate: None,
             receipts: Vec::new(),
             work: Vec::new(),
             memory_bytes: Vec::new(),
@@ -201,6 +207,17 @@ impl<'a> Execution<'a> {
                 Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
             },
         };
+        let gate = match self.gate {
+            Some(gate) => gate,
+            None => *self
+                .gate
+                .insert(Gate::of(&self.rules, self.machine.ctx.journaled_state.database.reader)?),
+        };
+        match gate.check(recovered) {
+            Ok(None) => {}
+            Ok(Some(chunk)) => return self.load(chunk, recovered, random_id),
+            Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
+        }
         let work = self.work_bounds();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
         if let Some(adopted) = self.adopt(recovered, work.block_left) {
@@ -255,6 +272,45 @@ impl<'a> Execution<'a> {
             Err(TransactError::State(error)) => Err(error.into()),
             Err(TransactError::Internal(why)) => Err(ExecutionError::Internal(why)),
         }
+    }
+
+    /// Loads a chunk of the genesis snapshot, in place of executing its transaction. Only the block's limit on work applies, since
+    /// nobody can divide a chunk.
+    fn load(
+        &mut self,
+        chunk: Chunk,
+        recovered: &RecoveredTransaction,
+        random_id: Option<RandomId>,
+    ) -> Result<Result<(), PushRefusal>, ExecutionError> {
+        let work = chunk.work(self.rules.state());
+        let work_left = self.work_bounds().block_left;
+        let host = &mut self.machine.ctx;
+        if host.chain.cancel.load(Ordering::Relaxed) {
+            return Ok(Err(PushRefusal::Cancelled));
+        }
+        if chunk.is_loaded(host)? {
+            return Ok(Err(PushRefusal::Invalid(InvalidReason::ChunkLoaded)));
+        }
+        if work > work_left {
+            return Ok(Err(PushRefusal::Work { used: work }));
+        }
+        // A tracer reads the transaction from here.
+        host.tx = environment(recovered, &self.block.limits);
+        host.chain.reset(work, host.journaled_state.database.code_bytes);
+        chunk.apply(host)?;
+        let receipt = Receipt {
+            transaction_type: host.tx.tx_type,
+            status: status::OK,
+            gas_used: intrinsic_gas(&self.rules, &recovered.transaction),
+            cumulative_gas_used: 0,
+            logs: Vec::new(),
+            logs_bloom: Bloom::ZERO,
+            contract: Bytes::new(),
+            output: Bytes::new(),
+        };
+        let loaded = host.journaled_state.database.code_bytes;
+        self.include((receipt, work, 0), random_id, loaded);
+        Ok(Ok(()))
     }
 
     /// Checks the replay protection that a FISCO transaction has in place of an account nonce: its chain and group ids,

@@ -35,7 +35,7 @@ use crate::recorder::Recorder;
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
 use crate::transaction::intrinsic_work;
-use crate::{BlockContext, Rules, delegation, frames, system};
+use crate::{BlockContext, Rules, delegation, frames, self_destruct, system};
 
 /// An EVM instance. Its journal of state changes spans a whole block, so each transaction sees the writes of the
 /// earlier ones. A recorder is attached only for tracing.
@@ -56,7 +56,7 @@ pub(crate) fn machine<'a>(
     cancel: &'a AtomicBool,
 ) -> Machine<'a> {
     let context: Context<BlockEnv, TxEnv, CfgEnv, StateCache<'a>> = Context::new(state, rules.spec());
-    let context = context
+    let mut context = context
         .with_cfg(rules.cfg(block.ids.evm))
         .with_block(block_env)
         .with_chain(HostContext::new(
@@ -66,6 +66,7 @@ pub(crate) fn machine<'a>(
             rules.state(),
             system::system_addresses(rules.version(), rules.options()).collect(),
         ));
+    context.chain.ends_contracts = rules.options().fisco_semantics;
     let contracts = Contracts::new(rules, block.in_force(rules.version()));
     Evm::new_with_inspector(context, None, instructions(rules.spec()), contracts)
 }
@@ -266,6 +267,7 @@ impl<'a> Handler for FeelessHandler<'a> {
         if bytes > CODE_BYTES_MAX {
             return Err(TransactError::BlockCode { bytes });
         }
+        self_destruct::finish(evm.ctx());
         let result = post_execution::output(evm.ctx(), result, gas);
         evm.ctx().journal_mut().commit_tx();
         evm.ctx().local_mut().clear();

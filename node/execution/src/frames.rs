@@ -202,6 +202,7 @@ fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Resul
         }
         CreateScheme::Custom { address } => address,
     };
+    let address = host.chain.next_contract.take().unwrap_or(address);
     let is_managed = system::signer_manages_creation(host, creator).map_err(TransactError::State)?;
     host.chain.creations.insert(address, is_managed);
     creation.set_scheme(CreateScheme::Custom { address });

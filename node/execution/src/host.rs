@@ -45,6 +45,14 @@ pub(crate) struct HostContext<'a> {
     /// Whether the sender's permission `send` must be checked. This is true for a signed transaction in a group that
     /// restricts sending.
     pub(crate) checks_sender: bool,
+    /// Whether contracts are created without the permission `deploy`. This is true for read-only calls, but not for estimates.
+    pub(crate) may_always_deploy: bool,
+    /// The address of the next contract that is created, if it is given instead of derived.
+    pub(crate) next_contract: Option<Address>,
+    /// Whether `SELFDESTRUCT` ends a contract of any age, as in FISCO.
+    pub(crate) ends_contracts: bool,
+    /// The contracts that have executed `SELFDESTRUCT` in this transaction, if that ends them. A revert may have undone it.
+    pub(crate) destructed: Vec<Address>,
     /// The FISCO status code to report if the transaction reverts for a reason other than a denied permission.
     pub(crate) revert_status: u32,
     /// Whether the transaction or call is in FISCO's format.
@@ -93,6 +101,10 @@ impl<'a> HostContext<'a> {
             callers: Vec::new(),
             creations: HashMap::default(),
             checks_sender: false,
+            may_always_deploy: false,
+            next_contract: None,
+            ends_contracts: false,
+            destructed: Vec::new(),
             revert_status: status::REVERT,
             is_fisco: false,
             handles: Handles::default(),
@@ -115,6 +127,7 @@ impl<'a> HostContext<'a> {
         self.denied = None;
         self.refused = None;
         self.read_only = None;
+        self.destructed = Vec::new();
         self.creations = HashMap::default();
         self.revert_status = status::REVERT;
         self.handles = Handles::default();

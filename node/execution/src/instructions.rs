@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Address, B256, U256};
 use revm::bytecode::opcode::{
-    EXTCODECOPY, EXTCODEHASH, EXTCODESIZE, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE,
+    EXTCODECOPY, EXTCODEHASH, EXTCODESIZE, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SELFDESTRUCT, SSTORE,
 };
 use revm::context::ContextError;
 use revm::context_interface::Host as _;
@@ -21,8 +21,8 @@ use revm::interpreter::{
 use revm::primitives::hardfork::SpecId;
 
 use crate::host::{CANCELLED, Host, check_code};
-use crate::prices;
 use crate::prices::WordChange;
+use crate::{prices, self_destruct};
 
 type Context<'c, 'a> = InstructionContext<'c, Host<'a>, EthInterpreter>;
 
@@ -41,6 +41,7 @@ pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, 
         (LOG2, Instruction::new(event::<2>)),
         (LOG3, Instruction::new(event::<3>)),
         (LOG4, Instruction::new(event::<4>)),
+        (SELFDESTRUCT, Instruction::new(self_destruct::instruction)),
     ];
     for (opcode, instruction) in own {
         let gas = all.gas_table()[usize::from(opcode)];

@@ -15,7 +15,7 @@
 //!
 //! - `block`, `parallel`: verify or build a block, optionally on several threads. Start with `block`.
 //! - `sender`, `transaction`, `random_ids`: signatures, validity and replay protection.
-//! - `evm`, `frames`, `instructions`, `precompiles`, `delegation`, `host`, `evm_hash`: run one transaction.
+//! - `evm`, `frames`, `instructions`, `precompiles`, `delegation`, `self_destruct`, `host`, `evm_hash`: run one transaction.
 //! - `work`, `prices`, `footprint`: the limits on work and memory.
 //! - `rights`, `denial`: permission checks.
 //! - `system`: the *system contracts*, which are built in and written in Rust.
@@ -24,6 +24,7 @@
 //! - `call`, `transfers`, `recorder`, `replay`: read-only calls, simulations and traces.
 //! - `protocol`, `versions`, `context`: the rules of each protocol version, and the block environment.
 //! - `genesis`, `stubs`: the initial state, and the accounts that protocol upgrades add.
+//! - `genesis_snapshot`: an initial state from another chain, which the first blocks load.
 //! - `memory`: an in-memory state for tests.
 //!
 //! # Invariants
@@ -46,6 +47,7 @@ mod evm_hash;
 mod footprint;
 mod frames;
 mod genesis;
+pub mod genesis_snapshot;
 mod host;
 mod instructions;
 pub mod memory;
@@ -59,6 +61,7 @@ mod recorder;
 mod replay;
 mod revert;
 mod rights;
+mod self_destruct;
 mod sender;
 mod state;
 mod stubs;

@@ -41,6 +41,16 @@ impl MemoryState {
             .extend(changes.code.iter().map(|(hash, code)| (*hash, code.clone())));
     }
 
+    /// Returns all accounts, in order of address.
+    pub const fn accounts(&self) -> &BTreeMap<Address, Account> {
+        &self.accounts
+    }
+
+    /// Returns all non-zero storage slots, in order of address and slot.
+    pub const fn all_slots(&self) -> &BTreeMap<(Address, U256), U256> {
+        &self.storage
+    }
+
     /// Returns the number of non-zero storage slots of an account.
     pub fn slots(&self, address: &Address) -> usize {
         self.storage.keys().filter(|(owner, _)| owner == address).count()

@@ -28,7 +28,7 @@ const PREVRANDAO: B256 = B256::ZERO;
 /// - code up to 256 KiB, initialisation code up to twice that;
 /// - base fee and effective gas price are 0; nothing is paid to anybody;
 /// - what the EVM hashes, it hashes as the group's genesis says: with Keccak-256, or with SM3 (ADR 0029);
-/// - `TIMESTAMP` gives milliseconds if the genesis says so;
+/// - `TIMESTAMP` gives milliseconds and `SELFDESTRUCT` ends any contract, if the genesis has `fiscoSemantics`;
 /// - `PREVRANDAO` and `DIFFICULTY` give 0, `BLOBBASEFEE` gives 1 (EIP-4844's minimum), `BLOBHASH` gives 0;
 /// - none of the system calls of Ethereum's beacon chain (EIP-2935, EIP-4788, EIP-7002, EIP-7251).
 #[derive(Clone, Debug)]
@@ -40,6 +40,7 @@ pub struct Rules {
     evm_hash: HashFn,
     options: EvmOptions,
     state: StateKind,
+    snapshot: Option<B256>,
 }
 
 impl Rules {
@@ -55,6 +56,7 @@ impl Rules {
         let first = Self {
             versions,
             options: genesis.evm_options,
+            snapshot: genesis.snapshot.map(|snapshot| snapshot.hash),
             ..Self::of_version(1, suite, genesis.evm_hash)?.with_state(genesis.state)
         };
         first.at(genesis.protocol_version)
@@ -85,6 +87,7 @@ impl Rules {
             evm_hash: hash_of(evm_hash),
             options: EvmOptions::default(),
             state: StateKind::Storage,
+            snapshot: None,
         })
     }
 
@@ -120,11 +123,16 @@ impl Rules {
     /// Returns the number of `TIMESTAMP` units per second: 1,000 if the group uses millisecond timestamps, and
     /// otherwise 1.
     pub(crate) const fn ticks_per_second(&self) -> u64 {
-        if self.options.millisecond_timestamps { 1_000 } else { 1 }
+        if self.options.fisco_semantics { 1_000 } else { 1 }
     }
 
     pub(crate) const fn state(&self) -> StateKind {
         self.state
+    }
+
+    /// Returns the hash of the snapshot that the genesis names, if any.
+    pub(crate) const fn snapshot(&self) -> Option<B256> {
+        self.snapshot
     }
 
     pub(crate) const fn spec(&self) -> SpecId {

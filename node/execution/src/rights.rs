@@ -78,7 +78,7 @@ pub(crate) fn check_frame(
         }
         // A constructor may create contracts, because a permitted deployer chose its code. Contracts that it calls do
         // not inherit this.
-        FrameInput::Create(_) if in_constructor => Ok(None),
+        FrameInput::Create(_) if in_constructor || host.chain.may_always_deploy => Ok(None),
         FrameInput::Create(inputs) => {
             let height = host.block.number().saturating_to();
             let denied = system::check_deployer(host, account, height)?;

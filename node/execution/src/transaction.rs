@@ -10,6 +10,7 @@ use revm::context_interface::cfg::GasParams;
 use revm::context_interface::either::Either;
 use revm::interpreter::InitialAndFloorGas;
 
+use crate::genesis_snapshot::Progress;
 use crate::prices::{AUTHORIZATION_WORK, GAS_MAX};
 use crate::{BlockLimits, ChainIds, Rules};
 
@@ -120,6 +121,11 @@ pub enum InvalidReason {
     /// and fails.
     #[error("{0}")]
     NotPermitted(String),
+    /// The group has not loaded its genesis snapshot yet.
+    #[error("{0}")]
+    Loading(Progress),
+    #[error("this chunk of the snapshot is already loaded")]
+    ChunkLoaded,
     /// The EVM rejected the transaction for another reason, given as its message.
     #[error("{0}")]
     Other(String),

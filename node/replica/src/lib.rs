@@ -59,6 +59,7 @@ pub mod env;
 mod event;
 mod executor;
 mod fork;
+mod genesis_snapshot;
 mod gossip;
 mod group_sender;
 mod halt;

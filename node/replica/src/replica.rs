@@ -105,6 +105,11 @@ impl Replica {
         }
     }
 
+    /// Returns whether [`Self::request_stop`] was called.
+    pub fn is_stopping(&self) -> bool {
+        self.context.is_stopping()
+    }
+
     /// Saves the pending transactions for the next start. Call it after the tasks have ended. A failure is only logged.
     pub fn save_pool(&self) {
         self.context

@@ -15,6 +15,7 @@ pub mod byzantine;
 mod cluster;
 mod counts;
 mod env;
+mod genesis_snapshot;
 mod invariants;
 mod plan;
 mod random;

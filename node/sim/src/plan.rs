@@ -148,6 +148,9 @@ impl Plan {
             self.genesis.snapshot_interval = random.between(10, 16);
             self.history = random.below(24);
         }
+        if has(Feature::GenesisSnapshot) {
+            self.genesis.snapshot = Some(crate::genesis_snapshot::named());
+        }
         if has(Feature::Retention) {
             self.history += BLOCK_LIMIT_BLOCKS + 10;
         }
@@ -264,7 +267,7 @@ const fn chance_of(feature: Feature) -> u64 {
         Feature::Pbft | Feature::Raft | Feature::Aura | Feature::Recovery => 0,
         Feature::RealSignatures => 10,
         Feature::Retention => 25,
-        Feature::Documents => 80,
+        Feature::Documents | Feature::GenesisSnapshot => 80,
         Feature::SmEdition | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat => 200,
         Feature::Databases
         | Feature::Trie

@@ -47,6 +47,8 @@ pub enum Feature {
     Documents,
     /// Clients send Ethereum transactions, and replace them while they wait.
     Replacements,
+    /// The genesis names a snapshot, whose chunks random members submit in any order.
+    GenesisSnapshot,
 }
 
 /// Something that goes wrong.

@@ -15,13 +15,14 @@ use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::genesis::ConsensusKind;
 use althing_types::permissions::Grantees;
 use althing_types::query::{AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionPage, TransactionQuery};
+use althing_types::state_transfer::{ExportPage, LoadStatus};
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, HashFn, NodeId, Oldest, Part, Receipt, RecoveredTransaction,
     StateReader, U256,
 };
 use tokio::sync::broadcast;
 
-use super::{calls, gaps, reads, simulation, submit, traces};
+use super::{calls, gaps, reads, simulation, state_transfer, submit, traces};
 use crate::group::Group;
 
 /// The maximum number of other nodes that an error about missing data suggests asking.
@@ -144,6 +145,10 @@ impl GroupRpc {
         let is_known_to_pool = || self.pending_transaction(hash).is_some() || self.dropped(hash).is_some();
         self.may_deny(Part::Receipt, hash)
             .or_else(|error| if is_known_to_pool() { Ok(()) } else { Err(error) })
+    }
+
+    fn require_loaded(&self, address: Option<Address>, height: u64) -> Result<(), BackendError> {
+        self.with_holders(state_transfer::require_loaded(self.group.ledger(), address, height))
     }
 
     fn ready(&self) -> Result<(), BackendError> {
@@ -280,33 +285,53 @@ impl GroupBackend for GroupRpc {
     }
 
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError> {
+        self.require_loaded(Some(*address), height)?;
         let state = self.with_holders(self.group.ledger().state_at(height).map_err(reads::error))?;
         state.account(address).map_err(reads::state_error)
     }
 
     fn storage(&self, address: &Address, slot: &U256, height: u64) -> Result<U256, BackendError> {
+        self.require_loaded(Some(*address), height)?;
         let state = self.with_holders(self.group.ledger().state_at(height).map_err(reads::error))?;
         state.storage(address, slot).map_err(reads::state_error)
     }
 
     fn code(&self, address: &Address, height: u64) -> Result<Bytes, BackendError> {
+        self.require_loaded(Some(*address), height)?;
         self.with_holders(reads::code(self.group.ledger(), address, height))
     }
 
     fn proof(&self, address: &Address, slots: &[U256], height: u64) -> Result<AccountProof, BackendError> {
+        self.require_loaded(Some(*address), height)?;
         self.with_holders(reads::proof(self.group.ledger(), address, slots, height))
     }
 
     fn call(&self, request: &CallRequest, context: &CallContext) -> Result<CallOutcome, BackendError> {
+        self.require_loaded(request.to, context.height)?;
         self.with_holders(calls::call(&self.group, request, context))
     }
 
     fn estimate(&self, request: &CallRequest, context: &CallContext) -> Result<EstimateOutcome, BackendError> {
+        self.require_loaded(request.to, context.height)?;
         self.with_holders(calls::estimate(&self.group, request, context))
     }
 
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError> {
+        self.require_loaded(request.to, context.height)?;
         self.with_holders(calls::access_list(&self.group, request, context))
+    }
+
+    fn export_state(&self, height: u64, cursor: &[u8]) -> Result<ExportPage, BackendError> {
+        self.with_holders(state_transfer::export(self.group.ledger(), height, cursor))
+    }
+
+    fn load_snapshot(&self, count: u64, chunk: Option<Bytes>) -> Result<LoadStatus, SubmitError> {
+        let not_ready = |error: &dyn std::fmt::Display| SubmitError::NotReady(error.to_string());
+        self.ready().map_err(|error| not_ready(&error))?;
+        if let Some(chunk) = chunk {
+            self.group.submit_chunk(chunk).map_err(submit::refusal)?;
+        }
+        self.group.load_status(0, count).map_err(|error| not_ready(&error))
     }
 
     fn trace_block(
@@ -325,10 +350,12 @@ impl GroupBackend for GroupRpc {
         context: &CallContext,
         options: &TraceOptions,
     ) -> Result<GethTrace, TraceError> {
+        self.require_loaded(request.to, context.height)?;
         traces::call(&self.group, request, context, options).map_err(|error| self.trace_with_holders(error))
     }
 
     fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError> {
+        self.require_loaded(None, context.height)?;
         self.with_holders(simulation::simulate(&self.group, asked, context))
     }
 

@@ -7,6 +7,7 @@ mod group;
 mod node;
 mod reads;
 mod simulation;
+mod state_transfer;
 mod submit;
 mod traces;
 

@@ -20,7 +20,7 @@ pub(super) fn submit(group: &Group, client: u64, transactions: Vec<Bytes>) -> Ve
     answers.into_iter().map(|answer| answer.map_err(refused)).collect()
 }
 
-fn refusal(error: PoolError) -> SubmitError {
+pub(super) fn refusal(error: PoolError) -> SubmitError {
     match error {
         PoolError::AlreadyKnown => SubmitError::AlreadyKnown,
         PoolError::NonceTooFar { next, found, .. } => SubmitError::NonceTooHigh { next, found },
@@ -61,6 +61,7 @@ fn invalid(reason: InvalidReason) -> SubmitError {
         InvalidReason::IntrinsicGas { found, needed } => SubmitError::IntrinsicGas { found, needed },
         InvalidReason::InsufficientFunds { balance, value } => SubmitError::InsufficientFunds { balance, cost: value },
         InvalidReason::NotPermitted(why) => SubmitError::NotPermitted(why),
+        InvalidReason::Loading(progress) => SubmitError::NotReady(progress.to_string()),
         other => SubmitError::Invalid(other.to_string()),
     }
 }

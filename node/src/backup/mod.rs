@@ -14,6 +14,7 @@
 //! order to succeed.
 
 pub(crate) mod archive;
+pub(crate) mod genesis_snapshot;
 pub(crate) mod keys;
 mod lost;
 mod metrics;

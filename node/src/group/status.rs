@@ -127,6 +127,7 @@ impl Group {
                 .or(abstains),
             halted,
             forked_at: self.forked_at(),
+            loading: self.loading().ok().flatten().map(|progress| progress.to_string()),
             past: self.past(),
             history: self.history(),
             stalled: self.standstill_ms() >= STANDSTILL_MS,

@@ -185,6 +185,12 @@ impl Supervisor {
         );
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if self.config.backup.is_set() {
+            if let Some(snapshot) = group.ledger().genesis().snapshot {
+                let started =
+                    crate::backup::genesis_snapshot::start(Arc::downgrade(&group), location.clone(), snapshot.hash);
+                let started = started.inspect_err(|_| group.stop());
+                started.with_context(|| format!("group {id}: its threads cannot be started"))?;
+            }
             let owner = Arc::downgrade(&group);
             let may_be_forged = move || owner.upgrade().is_some_and(|group| group.may_be_forged());
             let schedule = Schedule::start(location, group.ledger().clone(), self.data(id), may_be_forged);

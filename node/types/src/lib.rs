@@ -51,6 +51,7 @@ pub mod rpc_code;
 pub mod sealers;
 pub mod snapshot;
 pub mod state;
+pub mod state_transfer;
 pub mod status;
 pub mod steps;
 pub mod store;

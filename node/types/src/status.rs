@@ -116,6 +116,9 @@ pub struct GroupStatus {
     pub halted: Option<String>,
     /// The height at which two different blocks are certified, until the fork is resolved.
     pub forked_at: Option<u64>,
+    /// How far the snapshot that the genesis names is loaded, as a sentence. It is `None` once the group serves its users.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loading: Option<String>,
     /// Whether transactions have waited half a minute for the next block.
     pub stalled: bool,
     /// The random identifier of the node's consensus vote log, reported while the node does not vote because it may

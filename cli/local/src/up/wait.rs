@@ -44,6 +44,10 @@ pub(super) async fn for_first_blocks(
         let (outside, inside): (Vec<_>, Vec<_>) = groups
             .filter(|(_, group)| group.declared)
             .partition(|(status, group)| status.hosts(group.id).all(|(_, member)| member.is_outside()));
+        // A group makes no blocks for clients until it has its genesis snapshot.
+        let (loading, inside): (Vec<_>, Vec<_>) = inside
+            .into_iter()
+            .partition(|(status, group)| status.loading(group.id).is_some());
         for (_, group) in &inside {
             let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
             let Some(height) = sender.height_to_leave(group, Instant::now()) else {
@@ -67,6 +71,11 @@ pub(super) async fn for_first_blocks(
                 for name in outside.iter().map(|(_, group)| group.label()) {
                     progress.done(&format!(
                         "no node here is a member of {name}; its members learn of your request through their nodes, or from althing bundle export --group {name}"
+                    ));
+                }
+                for name in loading.iter().map(|(_, group)| group.label()) {
+                    progress.done(&format!(
+                        "{name} serves no client until its snapshot is loaded; run althing state load FILE --group {name}"
                     ));
                 }
                 return Ok(());

@@ -93,7 +93,7 @@ fn malformed_file_is_refused_without_repeating_a_key() {
     let alice = |account: &str| format!(r#"{{"alloc": {{"ALICE": {account}}}}}"#);
     for (file, words) in [
         ("KEY".to_owned(), "not JSON"),
-        ("[".repeat(1 << 20), "not JSON"),
+        ("[".repeat(1 << 20), "not a JSON object"),
         (" ".repeat(5 << 20), "exceeds 4 MiB"),
         (r#""KEY""#.to_owned(), "not a JSON object"),
         ("{}".to_owned(), "neither"),
@@ -109,10 +109,15 @@ fn malformed_file_is_refused_without_repeating_a_key() {
         (alice(r#"{"balance": "1", "balance": "2"}"#), "a field twice"),
         (alice(r#"{"nonce": "0x10000000000000000"}"#), "nonce exceeds"),
         (alice(r#"{"KEY": 1}"#), "unknown field"),
-        (alice(r#"{"constructor": "0x00"}"#), "deploy the contract"),
+        (alice(r#"{"constructor": "0xfe"}"#), "its constructor fails"),
+        (r#"{"root": "0x00", "accounts": {}}"#.to_owned(), "a dump of geth"),
+        (
+            r#"{"accounts": {"ALICE": {"codeHash": "0x00"}}}"#.to_owned(),
+            "a dump of geth",
+        ),
         (
             alice(r#"{"code": "0x00", "storage": {"0x1": "0x1", "01": "0x2"}}"#),
-            "a key twice",
+            "listed twice",
         ),
     ] {
         let outcome = import(&file);

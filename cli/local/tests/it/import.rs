@@ -49,7 +49,7 @@ fn settings_of_build_chain_are_carried_over_or_named() {
         "\"2020-09-13T12:26:40Z\"\n    sealers: [node-0, node-1, node-2]",
         "sealers: [node-2]\n    consensus:\n      type: Raft\n      maxTransactions: 500",
         "{node: node-3, role: Observer, change: 1}",
-        "millisecondTimestamps: true",
+        "fiscoSemantics: true",
         "tx_pool.limit: \"20000\"",
         "sdk_allowlist.public_key.0: \"abab",
         "#   tx_pool.limit=20001 of ",
@@ -61,7 +61,8 @@ fn settings_of_build_chain_are_carried_over_or_named() {
         "#   plugin.motto=a\\u{2028}kind: Secret: ",
     ];
     let text = imported(folder.path(), &words);
-    assert!(!text.contains("hush") && text.matches("warning").count() == 1, "{text}");
+    assert!(!text.contains("hush") && text.matches("warning").count() == 2, "{text}");
+    assert!(text.contains("disk encryption is dropped"), "{text}");
     assert!(text.contains("warning: group 2 has an sdk_allowlist"), "{text}");
     assert_eq!(text.matches("p2p.node.N").count(), 1);
 }

@@ -6,6 +6,7 @@ mod doctor;
 mod fisco_folders;
 mod genesis;
 mod import;
+mod state;
 
 use std::fs;
 use std::path::Path;

@@ -6,12 +6,13 @@ use std::sync::LazyLock;
 
 use alloy_json_abi::JsonAbi;
 use alloy_primitives::{Address, U256};
+use althing_types::genesis::handle_number;
 
 use super::Interface;
 
-/// The address range of handles: the temporary contracts that represent an open table, an entry or a condition for one
-/// transaction. They all share the ABI listed under the range's first address.
-const HANDLES: std::ops::Range<u64> = 0x1_0001..0x10_0000;
+/// The number under which `system.txt` lists the ABI of all handles: the temporary contracts that represent an open table, an
+/// entry or a condition for one transaction.
+const HANDLES: u64 = 0x1_0001;
 
 /// The ABIs of the system contracts, by address. In `system.txt`, each paragraph describes one contract: a line with
 /// its address and name, followed by its functions and events.
@@ -32,17 +33,15 @@ fn at(number: u64) -> Address {
 /// Returns the ABI of the system contract or table handle (a temporary contract that represents an open table, a row or
 /// a query condition) at `address`, or `None` for any other address.
 pub fn system_contract(address: Address) -> Option<&'static Interface> {
-    let handles = at(HANDLES.start)..at(HANDLES.end);
-    CONTRACTS.get(if handles.contains(&address) {
-        &handles.start
-    } else {
-        &address
-    })
+    match handle_number(&address) {
+        Some(_) => CONTRACTS.get(&at(HANDLES)),
+        None => CONTRACTS.get(&address).filter(|_| address != at(HANDLES)),
+    }
 }
 
 /// Returns the address and ABI of every system contract, sorted by address.
 pub fn system_contracts() -> impl Iterator<Item = (Address, &'static Interface)> {
-    let contracts = CONTRACTS.range(..at(HANDLES.start));
+    let contracts = CONTRACTS.range(..at(HANDLES));
     contracts.map(|(address, interface)| (*address, interface))
 }
 

@@ -29,6 +29,7 @@ mod leases;
 mod machine;
 mod misoperations;
 mod mistakes;
+mod moving_state;
 mod neighbours;
 mod outages;
 mod placement;
@@ -118,6 +119,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(leases::two_agencies_that_each_restart_one_of_four_sealers_at_once),
         case!(revocation::revocation_disconnects_and_votes_sealer_out_first),
         case!(genesis::genesis_mismatch_blocks_group_and_names_field),
+        case!(moving_state::raft_group_with_tables_continues_as_a_pbft_group),
         case!(rotation::a_chain_key_rolls_over_without_a_lost_session_or_transaction),
         case!(seed_000::seed_000_between_four_agencies_runs_on_bundles),
         case!(sdk::java_in_another_namespace_needs_only_the_secret),

@@ -99,7 +99,7 @@ impl Halt {
     fn new(reason: &HaltReason, excess: Option<Excess>, gas_used: u64) -> Self {
         let (status, reason) = match excess {
             Some(excess) => (status::OUT_OF_GAS, excess.to_string()),
-            None => (halt_status(reason), reason.to_string()),
+            None => (halt_status(reason), geth_wording(reason)),
         };
         Self {
             status,
@@ -107,6 +107,30 @@ impl Halt {
             gas_used,
         }
     }
+}
+
+/// Describes a halt in go-ethereum's words. Indexers tell a failed call from a failing node by them, and otherwise retry for ever.
+fn geth_wording(reason: &HaltReason) -> String {
+    let words = match reason {
+        HaltReason::OutOfGas(_) => "out of gas",
+        HaltReason::InvalidFEOpcode => "invalid opcode: INVALID",
+        HaltReason::OpcodeNotFound | HaltReason::NotActivated => "invalid opcode: opcode not defined",
+        HaltReason::InvalidJump => "invalid jump destination",
+        HaltReason::StackUnderflow => "stack underflow",
+        HaltReason::StackOverflow => "stack limit reached 1024 (1023)",
+        HaltReason::OutOfOffset => "return data out of bounds",
+        HaltReason::CreateCollision => "contract address collision",
+        HaltReason::NonceOverflow => "nonce uint64 overflow",
+        HaltReason::CreateContractSizeLimit => "max code size exceeded",
+        HaltReason::CreateContractStartingWithEF => "invalid code: must not begin with 0xef",
+        HaltReason::CreateInitCodeSizeLimit => "max initcode size exceeded",
+        HaltReason::StateChangeDuringStaticCall | HaltReason::CallNotAllowedInsideStatic => "write protection",
+        HaltReason::OutOfFunds | HaltReason::OverflowPayment => "insufficient balance for transfer",
+        HaltReason::CallTooDeep => "max call depth exceeded",
+        // go-ethereum passes on each precompiled contract's own message.
+        HaltReason::PrecompileError | HaltReason::PrecompileErrorWithContext(_) => return reason.to_string(),
+    };
+    words.to_owned()
 }
 
 /// The reason why a call or a gas estimate produced no result. A revert or a halt is a result, not an error.
@@ -140,7 +164,8 @@ pub enum CallError {
 }
 
 /// Executes a read-only call (`eth_call`). The nonce, the sender's code and fees are not checked, and `GASPRICE`
-/// returns 0. A call has a higher limit on work (metered execution time) than a transaction.
+/// returns 0. A call has a higher limit on work (metered execution time) than a transaction. It needs no permission to
+/// deploy, because clients use a creation to run code that is on no chain.
 ///
 /// # Errors
 ///
@@ -148,7 +173,10 @@ pub enum CallError {
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
     let gas = allowance(context, request);
     let work = context.block.limits.call_work_max();
-    let (outcome, _) = run_within(context, request, request.access_list.clone(), gas, work)?;
+    let outcome = with_machine(context, |machine, _| {
+        machine.ctx.chain.may_always_deploy = true;
+        run_on(machine, context, request, request.access_list.clone(), gas, work)
+    })?;
     Ok(self::outcome(context, outcome))
 }
 
@@ -196,18 +224,6 @@ fn run(
     gas: u64,
 ) -> Result<(TransactionResult, EvmState), CallError> {
     let work = context.block.limits.transaction_work_max();
-    run_within(context, request, access_list, gas, work)
-}
-
-/// Runs a request once under the given gas and limits on work (metered execution time), and returns its result and the
-/// state that it accessed.
-fn run_within(
-    context: &CallContext<'_>,
-    request: &CallRequest,
-    access_list: AccessList,
-    gas: u64,
-    work: u64,
-) -> Result<(TransactionResult, EvmState), CallError> {
     with_machine(context, |machine, _| {
         let outcome = run_on(machine, context, request, access_list, gas, work)?;
         Ok((outcome, machine.ctx.journaled_state.finalize()))

@@ -17,6 +17,7 @@ pub fn trace_call(
     let gas = allowance(context, request);
     let work = context.block.limits.call_work_max();
     with_machine(context, |machine, state| {
+        machine.ctx.chain.may_always_deploy = true;
         machine.inspector = Some(Recorder::new(tracer, Room::new(bytes_max), &machine.ctx));
         let outcome = run_on(machine, context, request, request.access_list.clone(), gas, work)?;
         let lost = || CallError::Internal("the recorder is gone".to_owned());

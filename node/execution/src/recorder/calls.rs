@@ -1,9 +1,11 @@
-//! Implements geth's `callTracer`, using revm-inspectors to build the tree of calls.
+//! Implements geth's `callTracer` and `flatCallTracer`, using revm-inspectors to build the tree of calls.
 
-use alloy_rpc_types_trace::geth::{CallConfig, CallFrame};
+use alloy_rpc_types_trace::geth::{CallConfig, CallFrame, FlatCallConfig, GethTrace};
+use alloy_rpc_types_trace::parity::LocalizedTransactionTrace;
 use althing_types::{Address, U256};
 use revm::Inspector;
 use revm::bytecode::opcode::SELFDESTRUCT;
+use revm::context::TxEnv;
 use revm::handler::FrameResult;
 use revm::interpreter::interpreter_types::{InputsTr, Jumps};
 use revm::interpreter::{FrameInput, InstructionResult, Interpreter};
@@ -17,10 +19,14 @@ use crate::revert::decode_revert_reason;
 /// the equivalent for a log.
 const FRAME_BYTES: usize = 512;
 const EVENT_BYTES: usize = 400;
+/// The bytes that each level of a call's depth counts in a flat trace, where every call has its path from the top.
+const PATH_STEP_BYTES: usize = 8;
 
 /// The state of `callTracer` during one transaction.
 pub(super) struct Calls {
     config: CallConfig,
+    /// Whether the result is a list in Parity's format, instead of a tree.
+    is_flat: bool,
     inspector: TracingInspector,
     open: Vec<FrameInput>,
     /// The number of logs in the EVM's journal that the tracer has already processed.
@@ -34,10 +40,19 @@ impl Calls {
     pub(super) fn new(config: CallConfig) -> Self {
         Self {
             config,
+            is_flat: false,
             inspector: TracingInspector::new(TracingInspectorConfig::from_geth_call_config(&config)),
             open: Vec::new(),
             events: 0,
             bequest: Default::default(),
+        }
+    }
+
+    pub(super) fn flat(config: FlatCallConfig) -> Self {
+        Self {
+            is_flat: true,
+            inspector: TracingInspector::new(TracingInspectorConfig::from_flat_call_config(&config)),
+            ..Self::new(CallConfig::default())
         }
     }
 
@@ -49,6 +64,9 @@ impl Calls {
 
     pub(super) fn begin(&mut self, host: &mut Host<'_>, input: &FrameInput, room: &mut Room) {
         self.open.push(input.clone());
+        if self.is_flat {
+            room.take(self.open.len() * PATH_STEP_BYTES);
+        }
         if !self.is_shown() {
             return;
         }
@@ -115,10 +133,42 @@ impl Calls {
         }
     }
 
-    /// Returns the finished tree of calls. `excess` is the error message to report if the transaction exceeded a
-    /// resource limit.
-    pub(super) fn finish(mut self, gas_limit: u64, gas_used: u64, excess: Option<String>) -> CallFrame {
-        self.inspector.set_transaction_gas_limit(gas_limit);
+    /// Returns the finished trace. `excess` is the error message to report if the transaction exceeded a resource limit.
+    pub(super) fn finish(mut self, transaction: &TxEnv, gas_used: u64, excess: Option<String>) -> GethTrace {
+        // A chunk of a genesis snapshot is loaded without a frame.
+        if let Some(top) = self
+            .inspector
+            .traces_mut()
+            .nodes_mut()
+            .first_mut()
+            .filter(|top| top.trace.status.is_none())
+        {
+            top.trace.caller = transaction.caller;
+            top.trace.address = transaction.kind.into_to().unwrap_or_default();
+            top.trace.success = true;
+        }
+        if self.is_flat {
+            return self.list().into();
+        }
+        self.inspector.set_transaction_gas_limit(transaction.gas_limit);
+        self.tree(gas_used, excess).into()
+    }
+
+    /// Lists the calls without their block and transaction, which the caller knows. As in Parity, the gas of the first call
+    /// does not include the transaction's intrinsic gas.
+    fn list(self) -> Vec<LocalizedTransactionTrace> {
+        let traces = self.inspector.into_parity_builder().into_transaction_traces_iter();
+        let unplaced = |trace| LocalizedTransactionTrace {
+            trace,
+            block_hash: None,
+            block_number: None,
+            transaction_hash: None,
+            transaction_position: None,
+        };
+        traces.map(unplaced).collect()
+    }
+
+    fn tree(self, gas_used: u64, excess: Option<String>) -> CallFrame {
         let mut top = self.inspector.geth_builder().geth_call_traces(self.config, gas_used);
         top.error = excess.or(top.error);
         // The library knows only the selectors that Keccak-256 gives.

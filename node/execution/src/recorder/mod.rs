@@ -61,6 +61,7 @@ impl Recorder {
         let record = match tracer {
             Tracer::Steps(options) => Record::Steps(Steps::new(options)),
             Tracer::Calls(config) => Record::Calls(Box::new(Calls::new(config))),
+            Tracer::FlatCalls(config) => Record::Calls(Box::new(Calls::flat(config))),
             Tracer::Selectors => Record::Selectors(FourByteInspector::default()),
             Tracer::Prestate(config) => Record::Prestate(Prestate::new(config, host)),
         };
@@ -116,7 +117,7 @@ impl Recorder {
         let excess = host.chain.meter.excess().map(|excess| excess.to_string());
         let trace = match record {
             Record::Steps(steps) => steps.finish(gas_used, excess, &mut room).into(),
-            Record::Calls(calls) => calls.finish(host.tx.gas_limit, gas_used, excess).into(),
+            Record::Calls(calls) => calls.finish(&host.tx, gas_used, excess),
             Record::Selectors(selectors) => FourByteFrame::from(selectors).into(),
             Record::Prestate(prestate) => prestate.finish(host, state, &mut room)?.into(),
         };

@@ -1,6 +1,8 @@
 //! The tracers, and geth's options that select one.
 
-use alloy_rpc_types_trace::geth::{CallConfig, GethDebugTracingOptions, GethDefaultTracingOptions, PreStateConfig};
+use alloy_rpc_types_trace::geth::{
+    CallConfig, FlatCallConfig, GethDebugTracingOptions, GethDefaultTracingOptions, PreStateConfig,
+};
 use althing_types::text::shortened;
 
 /// The maximum number of characters of an unknown tracer's name that an error quotes. The name may be a whole
@@ -14,6 +16,8 @@ pub enum Tracer {
     Steps(GethDefaultTracingOptions),
     /// `callTracer`: the tree of calls.
     Calls(CallConfig),
+    /// `flatCallTracer`: the calls as a list, in Parity's format.
+    FlatCalls(FlatCallConfig),
     /// `4byteTracer`: how often each selector was called, by the size of the arguments.
     Selectors,
     /// `prestateTracer`: the accounts that were read, or how they changed.
@@ -25,7 +29,7 @@ pub enum Tracer {
 pub enum TracerError {
     /// The requested tracer is not supported. Holds the beginning of its name.
     #[error(
-        "tracer {0:?} is not supported, nor is any in JavaScript; accepted: callTracer, prestateTracer, 4byteTracer, or none for the \
+        "tracer {0:?} is not supported, nor is any in JavaScript; accepted: callTracer, flatCallTracer, prestateTracer, 4byteTracer, or none for the \
          struct logger"
     )]
     Unknown(String),
@@ -42,6 +46,7 @@ impl TryFrom<&GethDebugTracingOptions> for Tracer {
         let tracer = match options.tracer.as_ref().map_or("", |tracer| tracer.as_str()) {
             "" => Ok(Self::Steps(options.config)),
             "callTracer" => config.into_call_config().map(Self::Calls),
+            "flatCallTracer" => config.into_flat_call_config().map(Self::FlatCalls),
             "prestateTracer" => config.into_pre_state_config().map(Self::Prestate),
             "4byteTracer" => Ok(Self::Selectors),
             other => return Err(TracerError::Unknown(shortened(other, QUOTED_CHARS_MAX))),

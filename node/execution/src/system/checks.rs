@@ -9,11 +9,10 @@ use revm::context::TxEnv;
 use super::access_table::{self, Table};
 use super::account_index;
 use super::addresses::GOVERNANCE;
-use super::budget::ContractError;
 use super::managers;
 use super::permits;
 use super::selectors::canonical_selector;
-use super::storage::{Storage, UnmeteredReader};
+use super::storage::{UnmeteredReader, prepaid};
 use crate::denial::DenialReason;
 use crate::host::Host;
 use crate::prices;
@@ -175,15 +174,5 @@ pub(crate) fn signer_manages_creation(host: &mut Host<'_>, creator: Address) -> 
 /// the creation already covers this write.
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
     let manager = (host.chain.creations.get(&contract) == Some(&true)).then_some(host.tx.caller);
-    let mut storage = Storage {
-        context: host,
-        budget: None,
-        is_static: false,
-    };
-    match managers::record_creation(&mut storage, contract, manager) {
-        Ok(()) => Ok(()),
-        Err(ContractError::State(error)) => Err(error),
-        Err(ContractError::Halt(result)) => Err(StateError(format!("a creation cannot be recorded: {result:?}"))),
-        Err(ContractError::Exception(why)) => Err(StateError(format!("a creation cannot be recorded: {why}"))),
-    }
+    prepaid(host, |storage| managers::record_creation(storage, contract, manager))
 }

@@ -26,7 +26,7 @@ const NO_MANAGER: i32 = -51_906;
 const LAST_MANAGER: i32 = -51_907;
 
 /// The maximum number of managers of one contract: the accounts that may freeze it and grant write access to it.
-const MANAGERS_MAX: u64 = 32;
+pub(crate) const MANAGERS_MAX: u64 = 32;
 /// The slot with the number of frozen contracts. While it is zero, the check of whether a called contract is frozen
 /// reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;
@@ -85,6 +85,18 @@ pub(super) fn record_slot(contract: Address) -> U256 {
 /// least 1, because the first manager is stored in `record_slot`.
 fn manager_slot(contract: Address, index: u64) -> U256 {
     record_slot(contract).wrapping_add(U256::from(index))
+}
+
+/// Returns the slots and values that make `accounts` the managers of a contract that is not frozen.
+pub(crate) fn manager_words(contract: Address, accounts: &[Address]) -> impl Iterator<Item = (U256, U256)> {
+    let record = Record {
+        frozen_by: None,
+        managers: accounts.len() as u64,
+        first: accounts.first().copied().unwrap_or_default(),
+    };
+    let others = (0..).zip(accounts).skip(1);
+    let others = others.map(move |(index, account)| (manager_slot(contract, index), account.into_word().into()));
+    std::iter::once((record_slot(contract), record.word())).chain(others)
 }
 
 /// Returns FISCO's error code if `contract` is not a deployed contract.

@@ -45,11 +45,17 @@ pub(crate) use checks::{
     is_factory, is_of_a_node, is_sending_closed, may_send, may_send_in, record_creation, send_mask_in,
     signer_manages_creation,
 };
+pub(crate) use contracts::cns::{NAME_BYTES, version_slot};
 pub(crate) use contracts::parallel_config::Declaration;
 pub(crate) use contracts::{NEWEST_WITH_CONTRACT, is_contract, is_refused, later_addresses};
 pub(crate) use dispatch::Contracts;
 pub(crate) use governance_state::genesis_storage;
+pub(crate) use managers::{MANAGERS_MAX, manager_words};
+pub(crate) use rows::Rows;
 pub(crate) use selectors::canonical;
+pub(crate) use storage::peek;
+pub(crate) use table_writers::{WRITERS_MAX, WriterList};
+pub(crate) use user_table::creator_slot;
 
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 pub use contracts::governance::{alive_call, alive_digest};

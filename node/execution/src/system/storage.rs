@@ -8,7 +8,7 @@ use revm::interpreter::InstructionResult;
 use super::budget::{Budget, ContractError};
 use crate::footprint::settle;
 use crate::host::Host;
-use crate::prices::WordChange;
+use crate::prices::{WordChange, hash_work};
 use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
 
 /// The additional gas for a transaction's first read of a slot. With `READ_GAS` it makes 2,100, as for `SLOAD`.
@@ -93,6 +93,13 @@ impl Storage<'_, '_> {
         self.budget.as_mut().map_or(Ok(()), |budget| budget.charge_done(cost))
     }
 
+    /// Charges gas that stands for no execution time.
+    pub(super) fn charge_gas(&mut self, gas: u64) -> Result<(), ContractError> {
+        self.budget
+            .as_mut()
+            .map_or(Ok(()), |budget| budget.charge_apart(gas, 0))
+    }
+
     /// Accounts for memory that may stay allocated until the transaction ends. If this exceeds the memory limit, the
     /// whole transaction fails.
     pub(super) fn hold(&mut self, bytes: usize) -> Result<(), ContractError> {
@@ -118,9 +125,34 @@ impl Storage<'_, '_> {
 
     /// Stores a byte string under its hash, and writes that hash to `slot`. To remove the string, write 0 to the slot.
     pub(super) fn write_bytes(&mut self, contract: Address, slot: U256, value: Bytes) -> Result<(), ContractError> {
+        self.replace_bytes(contract, slot, value, 0)
+    }
+
+    /// Stores a byte string like [`Self::write_bytes`], in the place of one with `old_bytes` that the caller has read from `slot`
+    /// and extended.
+    ///
+    /// Only the new bytes cost gas. The old ones cost work, because they are stored again. If this transaction has written them
+    /// itself, they cost only their hashing, since only the last value of a slot reaches the disk.
+    pub(super) fn replace_bytes(
+        &mut self,
+        contract: Address,
+        slot: U256,
+        value: Bytes,
+        old_bytes: usize,
+    ) -> Result<(), ContractError> {
         debug_assert!(VALUE_ACCOUNTS.contains(&contract));
+        let account = self.context.journaled_state.inner.state.get(&contract);
+        let word = account.and_then(|account| account.storage.get(&slot));
+        let old_work = if word.is_some_and(|word| word.is_changed()) {
+            hash_work(old_bytes)
+        } else {
+            old_bytes as u64 * WRITTEN_BYTE_GAS
+        };
         // The caller has put these bytes together already.
-        self.charge_done(VALUE_GAS + value.len() as u64 * WRITTEN_BYTE_GAS)?;
+        if let Some(budget) = &mut self.budget {
+            budget.charge_apart(0, old_work)?;
+        }
+        self.charge_done(VALUE_GAS + value.len().saturating_sub(old_bytes) as u64 * WRITTEN_BYTE_GAS)?;
         self.hold(value.len())?;
         let hash = (self.context.chain.hash)(&value);
         self.write(contract, slot, hash.into())?;
@@ -210,6 +242,28 @@ impl StorageReader for UnmeteredReader<'_, '_> {
             None => journal.database.parent_storage(contract, slot),
         }
     }
+}
+
+/// Returns the current value of a slot, without charging gas or warming it.
+pub(crate) fn peek(host: &mut Host<'_>, contract: Address, slot: U256) -> Result<U256, StateError> {
+    UnmeteredReader(host).read(contract, slot)
+}
+
+/// Runs `write` with storage access that another operation has paid for, so that it can only fail to read the state.
+pub(super) fn prepaid(
+    host: &mut Host<'_>,
+    write: impl FnOnce(&mut Storage<'_, '_>) -> Result<(), ContractError>,
+) -> Result<(), StateError> {
+    let mut storage = Storage {
+        context: host,
+        budget: None,
+        is_static: false,
+    };
+    write(&mut storage).map_err(|error| match error {
+        ContractError::State(error) => error,
+        ContractError::Halt(result) => StateError(format!("a prepaid write has failed: {result:?}")),
+        ContractError::Exception(why) => StateError(format!("a prepaid write has failed: {why}")),
+    })
 }
 
 /// Reads storage directly from a state, for checks outside execution such as those of the transaction pool.

@@ -3,12 +3,13 @@
 
 use althing_governance::Governance;
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
-use althing_types::Address;
+use althing_types::{Address, StateError, StateReader};
 
 use super::access_table::Table;
 use super::budget::ContractError;
 use super::codes::{NO_PERMISSION, NO_TABLE};
-use super::storage::Storage;
+use super::storage::{Storage, prepaid};
+use crate::host::Host;
 use crate::tables::stored_name;
 
 /// FISCO's system tables for which write access cannot be granted, because only governance committee votes change their
@@ -24,7 +25,7 @@ const NEEDS_ANOTHER_VOTE: i32 = -51_004;
 const SEAT_IS_NO_OPERATOR: i32 = -52_005;
 
 /// The length up to which a table's list of writers can be extended. Operators are added even to a full list.
-const ROWS_MAX: u64 = 768;
+pub(crate) const WRITERS_MAX: u64 = 768;
 
 /// Returns the name under which a table is stored, or `None` if the name is invalid. The table need not exist yet, so
 /// that it can be restricted from its creation on.
@@ -54,7 +55,7 @@ pub(super) fn check(
     Ok(match (list.has(storage, account)?, is_writer) {
         (_, true) if is_of_operators && governance.seats().contains_key(&account) => Some(SEAT_IS_NO_OPERATOR),
         (true, true) => Some(ROW_EXISTS),
-        (false, true) => (list.len(storage)? >= ROWS_MAX).then_some(NO_PERMISSION),
+        (false, true) => (list.len(storage)? >= WRITERS_MAX).then_some(NO_PERMISSION),
         (false, false) => Some(ROW_MISSING),
         // An operator keeps its rows until `revokeOperator` passes.
         (true, false) => {
@@ -79,4 +80,39 @@ pub(super) fn set(
 
 fn list(table: &str) -> Option<Table> {
     full_name(table).map(|name| Table::named(&name))
+}
+
+/// The list of writers of a contract or of a user's table, as a genesis snapshot has it: without the blocks from which its
+/// entries apply, which mean nothing on another chain.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum WriterList<'a> {
+    Contract(Address),
+    /// The table's name, without the prefix `u_`.
+    Table(&'a str),
+}
+
+impl WriterList<'_> {
+    fn stored(self) -> Table {
+        match self {
+            Self::Contract(contract) => Table::contract(contract),
+            Self::Table(name) => Table::named(&format!("u_{name}")),
+        }
+    }
+
+    pub(crate) fn accounts(self, mut state: &dyn StateReader) -> Result<Vec<Address>, StateError> {
+        Ok(self.stored().rows(&mut state)?.iter().map(|row| row.account).collect())
+    }
+
+    /// Adds `accounts` to the list, with effect from the next block.
+    pub(crate) fn add(self, host: &mut Host<'_>, accounts: &[Address]) -> Result<(), StateError> {
+        let list = self.stored();
+        prepaid(host, |storage| {
+            for account in accounts {
+                if !list.has(storage, *account)? {
+                    list.insert(storage, *account)?;
+                }
+            }
+            Ok(())
+        })
+    }
 }

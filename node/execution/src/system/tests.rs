@@ -20,7 +20,7 @@ use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, ChainIds, Rules
 
 const LATER: u32 = super::NEWEST_WITH_CONTRACT;
 const ALL: EvmOptions = EvmOptions {
-    millisecond_timestamps: true,
+    fisco_semantics: true,
     privacy_contracts: true,
 };
 

@@ -60,7 +60,7 @@ fn exempt_contract(host: &mut Host<'_>, table: &str) -> Result<Option<Address>, 
 
 /// Returns the slot of 0x1001 that holds the contract that created `table`. It cannot collide with the slots of
 /// [`Rows`], because a table's name has no `/`.
-fn creator_slot(table: &str) -> U256 {
+pub(crate) fn creator_slot(table: &str) -> U256 {
     slot_of(&[table.as_bytes()])
 }
 
@@ -94,7 +94,7 @@ pub(super) fn create(
     let name = stored_name(name)?;
     let row = Schema::row_of(&name, key_field, value_fields)?;
     let rows = Rows::new(DEPLOY_TABLE, name.as_bytes());
-    if rows.at(storage, 0)?.is_some() {
+    if rows.first_of_page(storage, 0)?.is_some() {
         return Ok(TABLE_EXISTS);
     }
     let mask = permits::mask(&mut UnmeteredReader(storage.context), Permission::Deploy)?;
@@ -103,7 +103,7 @@ pub(super) fn create(
     if !permits::may_deploy(storage, mask, signer, height)? {
         return Ok(NO_PERMISSION);
     }
-    rows.append(storage, &row)?;
+    rows.append_page(storage, &row)?;
     record_creator(storage, &name, caller)?;
     Ok(0)
 }
@@ -112,7 +112,7 @@ pub(super) fn open(storage: &mut Storage<'_, '_>, name: &[u8]) -> Result<Option<
     let Ok(name) = stored_name(name) else {
         return Ok(None);
     };
-    let Some(row) = Rows::new(DEPLOY_TABLE, name.as_bytes()).at(storage, 0)? else {
+    let Some(row) = Rows::new(DEPLOY_TABLE, name.as_bytes()).first_of_page(storage, 0)? else {
         return Ok(None);
     };
     let table = Schema::of_row(name, &row);
@@ -159,14 +159,14 @@ pub(super) fn update(
         return Ok(NO_PERMISSION);
     }
     let rows = Rows::new(&table.name, key);
-    let found = rows.select(storage, condition, &table.key_field)?.rows;
-    let updated = count(found.len());
-    for (place, mut row) in found {
+    let mut selection = rows.select(storage, condition, &table.key_field)?;
+    for row in selection.rows.values_mut() {
+        storage.charge(fields_gas(entry.len()))?;
         let fields = entry.iter().filter(|(name, _)| **name != table.key_field);
         row.extend(fields.map(|(name, value)| (name.clone(), value.clone())));
-        rows.put(storage, place, &row)?;
     }
-    Ok(updated)
+    rows.update(storage, &selection)?;
+    Ok(count(selection.rows.len()))
 }
 
 pub(super) fn remove(

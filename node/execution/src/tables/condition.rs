@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 
 use althing_types::Bytes;
 
-use super::row::Fields;
-
 /// A comparison operator in a condition on table rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Comparison {
@@ -81,14 +79,16 @@ impl Condition {
         (self.offset, self.count) = offset.zip(count).unwrap_or((0, u64::MAX));
     }
 
-    /// Returns whether `row` satisfies all comparisons, ignoring any on `key_field`, because the caller selects the key
-    /// with a separate argument.
+    /// Returns whether a row satisfies all comparisons, ignoring any on `key_field`, because the caller selects the key
+    /// with a separate argument. `fields` are the row's names and values, in order of name.
     ///
     /// The check stops at the first field that the row lacks, so its cost is bounded by the size of the row.
-    pub(crate) fn matches(&self, row: &Fields, key_field: &[u8]) -> bool {
-        self.ranges
-            .iter()
-            .all(|(name, range)| name[..] == *key_field || row.get(name).is_some_and(|value| range.contains(value)))
+    pub(crate) fn matches<'a>(&self, mut fields: impl Iterator<Item = (&'a [u8], &'a [u8])>, key_field: &[u8]) -> bool {
+        let mut ranges = self.ranges.iter().filter(|(name, _)| name[..] != *key_field);
+        ranges.all(|(name, range)| {
+            let found = fields.find(|(other, _)| **other >= name[..]);
+            found.is_some_and(|(other, value)| *other == name[..] && range.contains(value))
+        })
     }
 }
 

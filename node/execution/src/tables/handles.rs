@@ -1,4 +1,4 @@
-//! *Handles* are the table objects of one transaction, which contracts call at temporary addresses from 0x10001 up.
+//! *Handles* are the table objects of one transaction, which contracts call at temporary addresses ([`handle_address`]).
 //!
 //! They exist only in memory and are not part of the state. As in FISCO, a static call can change them, and a revert
 //! does not undo such changes.
@@ -6,12 +6,11 @@
 use std::sync::Arc;
 
 use althing_types::Address;
+use althing_types::genesis::{handle_address, handle_number};
 
 use super::condition::Condition;
 use super::row::Fields;
 use super::schema::Schema;
-
-const FIRST: u64 = 0x1_0001;
 
 /// A FISCO table object that contracts call at a temporary address. Cloning is cheap, so a call can hold its arguments
 /// while it changes the state.
@@ -32,9 +31,8 @@ pub(crate) struct Handles {
 
 impl Handles {
     pub(crate) fn add(&mut self, handle: Handle) -> Address {
-        let number = FIRST + self.all.len() as u64;
         self.all.push(handle);
-        Address::left_padding_from(&number.to_be_bytes())
+        handle_address(self.all.len() as u64)
     }
 
     /// Returns the table object at `address`, or `None` if this transaction has none there, in which case the address
@@ -49,6 +47,5 @@ impl Handles {
 }
 
 fn index(address: &Address) -> Option<usize> {
-    let number = address.as_slice().strip_prefix(&[0; 12])?.try_into().ok()?;
-    u64::from_be_bytes(number).checked_sub(FIRST)?.try_into().ok()
+    handle_number(address)?.checked_sub(1)?.try_into().ok()
 }

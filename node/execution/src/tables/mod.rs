@@ -8,6 +8,7 @@ mod condition;
 mod exception;
 mod handles;
 pub(crate) mod json;
+pub(crate) mod page;
 pub(crate) mod prices;
 pub(crate) mod row;
 mod schema;

@@ -6,6 +6,8 @@ use super::row::{Fields, text_bytes};
 pub(crate) const HANDLE_GAS: u64 = 300;
 /// The gas for each field of a row, entry or schema that is decoded, checked or copied.
 pub(crate) const FIELD_GAS: u64 = 64;
+/// The gas for each row of a page that a search examines or a change copies. The page's bytes are charged separately.
+pub(crate) const SCANNED_ROW_GAS: u64 = 16;
 /// The gas for creating a table, which covers validating the longest allowed list of fields and recording the creator.
 pub(crate) const CREATION_GAS: u64 = 24_000;
 pub(crate) const PARSED_BYTE_GAS: u64 = 24;

@@ -22,6 +22,7 @@ mod read;
 mod recent;
 mod snapshot;
 mod state_at;
+mod state_page;
 mod topic_salt;
 
 use std::sync::Arc;
@@ -44,6 +45,7 @@ pub use read::StoredBlock;
 pub(crate) use snapshot::sealer_history;
 pub use snapshot::{OldBlock, ProvenSealers, SnapshotIndex, Staging, has_receipts};
 pub use state_at::StateAt;
+pub use state_page::{StateItem, StatePage};
 
 /// The ledger of one group. Clones share it; every method may be called from any thread.
 #[derive(Clone, Debug)]

@@ -94,6 +94,7 @@ impl SyncTask {
         self.check_clocks(behind_ms);
         fork::tick(&self.context);
         self.liveness.tick(&self.context.consensus.load(), behind_ms, now_ms);
+        self.context.pool.drop_loaded_chunks(&self.context.ledger);
         self.ticks += 1;
         if self.ticks.is_multiple_of(EXPIRE_TICKS) {
             self.expire(now_ms);

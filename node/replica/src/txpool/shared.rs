@@ -1,7 +1,9 @@
 //! The pool behind a lock, with a callback that notifies consensus and gossip of new transactions.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
+use althing_execution::genesis_snapshot::{Gate, LOADER};
 use althing_execution::{InvalidReason, SendPermission, SenderError};
 use althing_ledger::Ledger;
 use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateReader, Transaction, U256};
@@ -28,6 +30,8 @@ pub struct TxPool {
     /// The rate limiters for transactions that are exempt from the `send` permission. Lock this only while holding the
     /// lock of `pool`.
     allowances: Mutex<Allowances>,
+    /// Whether the pool may hold chunks of a genesis snapshot.
+    has_chunks: AtomicBool,
     clock: Arc<dyn Clock>,
     metrics: Arc<dyn Metrics>,
     on_entered: OnEntered,
@@ -54,6 +58,7 @@ impl TxPool {
             admission,
             pool: Mutex::new(Pool::new(limits)),
             allowances: Mutex::default(),
+            has_chunks: AtomicBool::new(false),
             clock,
             metrics,
             on_entered,
@@ -85,6 +90,7 @@ impl TxPool {
         let mut pool = self.lock();
         let state = ledger.state_latest();
         let permission = SendPermission::of(&state);
+        let gate = Gate::of(&self.admission.rules, &state);
         let answers = admitted
             .into_iter()
             .map(|admitted| {
@@ -94,8 +100,11 @@ impl TxPool {
                     let denied = permission.clone().and_then(|it| it.check(&recovered, from_node));
                     denied.map_err(|error| PoolError::State(error.to_string()))
                 };
-                // A duplicate of a pooled transaction does not count against the rate limit for exempt transactions.
-                if let Some(reason) = denied(false)? {
+                let is_chunk = gate.clone().and_then(|gate| gate.admit(&state, &recovered));
+                if is_chunk.map_err(|error| PoolError::State(error.to_string()))?? {
+                    self.has_chunks.store(true, Ordering::Relaxed);
+                } else if let Some(reason) = denied(false)? {
+                    // A duplicate of a pooled transaction does not count against the rate limit for exempt transactions.
                     let is_of_a_node = has_form_of_a_node(&recovered.transaction) && denied(true)?.is_none();
                     let is_allowed = || self.allowances.lock().take(origin, &ledger.head().next_sealers, now_ms);
                     if !(is_of_a_node && (pool.contains(&hash) || is_allowed())) {
@@ -195,6 +204,24 @@ impl TxPool {
         pool.included(height, taken.slots.into_iter());
         for (address, nonce, balance) in taken.accounts {
             pool.follow(address, nonce, balance);
+        }
+    }
+
+    /// Drops the chunks of a genesis snapshot that another sender's transaction has loaded. They would otherwise make the group
+    /// look stalled.
+    pub(crate) fn drop_loaded_chunks(&self, ledger: &Ledger) {
+        if !self.has_chunks.swap(false, Ordering::Relaxed) {
+            return;
+        }
+        let is_chunk = |it: &&RecoveredTransaction| it.transaction.to() == Some(LOADER);
+        let chunks: Vec<_> = self.lock().pending().filter(is_chunk).cloned().collect();
+        let state = ledger.state_latest();
+        let gate = Gate::of(&self.admission.rules, &state);
+        for chunk in chunks {
+            match gate.clone().and_then(|gate| gate.admit(&state, &chunk)) {
+                Ok(Err(_)) => self.lock().remove(&chunk.transaction.hash()),
+                Ok(Ok(_)) | Err(_) => self.has_chunks.store(true, Ordering::Relaxed),
+            }
         }
     }
 

@@ -18,6 +18,8 @@ pub(crate) const BLOCKS: &str = "_block_notify_";
 const RANDOM_SUFFIX_BYTES: usize = 33;
 /// The maximum length of an authentication challenge in bytes. SDKs send 32 hex digits.
 const CHALLENGE_BYTES_MAX: usize = 64;
+/// The maximum length of a challenge that is not plain text. The Go SDK sends a random number of 130 bits.
+const BINARY_CHALLENGE_BYTES_MAX: usize = 17;
 
 /// The meaning of an entry in an application's topic list, which its prefix determines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,11 +126,47 @@ impl Body {
         &self.0
     }
 
-    /// Returns the addressed subscriber if this message is a valid authentication challenge. Only short, plain text
-    /// qualifies: an SDK signs the hash of any challenge, and must not be tricked into signing a transaction.
+    /// Returns the addressed subscriber if this message is a valid authentication challenge. An SDK signs the hash of any
+    /// challenge, and must not be tricked into signing a transaction. Only plain text qualifies, or bytes that are too few to
+    /// hold an address and that are no transaction.
     pub(super) fn challenged(&self) -> Option<Subscriber> {
         let subscriber = Subscriber::from_name(self.topic().strip_prefix(CHALLENGES)?)?;
+        let content = self.content();
         let plain = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'-';
-        (self.content().len() <= CHALLENGE_BYTES_MAX && self.content().iter().all(plain)).then_some(subscriber)
+        let is_text = content.len() <= CHALLENGE_BYTES_MAX && content.iter().all(plain);
+        let is_number = content.len() <= BINARY_CHALLENGE_BYTES_MAX && !could_be_transaction(content);
+        (is_text || is_number).then_some(subscriber)
+    }
+}
+
+/// Returns whether `bytes` is one RLP list, possibly after a byte with the type, as every signed part of a transaction is. A
+/// transaction that creates a contract can be this short. One in 256 of the Go SDK's challenges looks like that, and the
+/// node then asks for another.
+fn could_be_transaction(bytes: &[u8]) -> bool {
+    let is_list = |bytes: &[u8]| {
+        bytes
+            .first()
+            .is_some_and(|first| usize::from(*first) + 1 == 0xc0 + bytes.len())
+    };
+    is_list(bytes) || bytes.get(1..).is_some_and(is_list)
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy_primitives::hex;
+
+    use super::*;
+
+    #[test]
+    fn challenge_is_text_or_a_number_and_never_a_transaction() {
+        let subscriber = Subscriber {
+            node: NodeId::new([1; 64]),
+            number: 1,
+        };
+        let is_challenge = |content: &[u8]| Body::new(&subscriber.challenge_topic(), content).challenged().is_some();
+        assert!(is_challenge(&[b'a'; 32]) && is_challenge(&hex!("03 ff000102030405060708090a0b0c0d0e")));
+        assert!(!is_challenge(&[0xff; 18]));
+        assert!(!is_challenge(&hex!("c9 80 80 80 80 80 80 01 80 80")));
+        assert!(!is_challenge(&hex!("02 c9 01 80 80 80 80 80 80 80 c0")));
     }
 }

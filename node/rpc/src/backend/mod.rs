@@ -19,6 +19,7 @@ use std::sync::Arc;
 use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::permissions::Grantees;
 use althing_types::query::{AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionPage, TransactionQuery};
+use althing_types::state_transfer::{ExportPage, LoadStatus};
 use althing_types::status::NodeStatus;
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, GroupId, HashFn, NodeId, Oldest, Receipt, RecoveredTransaction,
@@ -259,6 +260,11 @@ pub trait GroupBackend: Send + Sync {
     /// Simulates blocks of calls on top of the block of `context`, and discards their state changes. The overrides in
     /// `context` are ignored.
     fn simulate(&self, asked: &Simulation, context: &CallContext) -> Result<SimulationOutcome, BackendError>;
+
+    /// Returns the page of the state after block `height` that begins at `cursor`. An empty cursor selects the first page.
+    fn export_state(&self, height: u64, cursor: &[u8]) -> Result<ExportPage, BackendError>;
+    /// Submits a `chunk` of the genesis snapshot, if one is given, and returns which of its `count` chunks to send next.
+    fn load_snapshot(&self, count: u64, chunk: Option<Bytes>) -> Result<LoadStatus, SubmitError>;
 
     /// Re-executes a block and traces all its transactions, or just the one at index `only`. Returns each trace with
     /// its transaction's hash.

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use althing_types::query::{LogEntry, LogFilter};
 use althing_types::text::shortened;
@@ -33,7 +34,6 @@ mod code {
     pub(super) const GROUP_MISSING: i32 = -41002;
     pub(super) const INVALID_RANGE: i32 = -41003;
     pub(super) const NOT_PERMITTED: i32 = -41006;
-    pub(super) const NO_SUCH_FILTER: i32 = -41007;
 }
 
 const FILTER_ID_BYTES_MAX: usize = 128;
@@ -46,6 +46,10 @@ const PAGE_WORK: u64 = 10_000;
 /// concurrency limit of expensive queries (`Limits::computations`), so that it does not delay reads of receipts and new
 /// blocks.
 const LIVE_BLOCKS: u64 = 16;
+
+/// The pause between the response to a registration and the filter's first events, which is FISCO's. The Go and Python SDKs
+/// install their handler only when they have the response, and silently drop what arrives before.
+const FIRST_EVENTS_PAUSE: Duration = Duration::from_millis(100);
 
 /// The rejection of a filter request: FISCO's result code, and a message that its SDKs only log.
 type Refusal = (i32, String);
@@ -84,10 +88,9 @@ impl Filters {
             #[serde(rename = "filterID")]
             id: String,
         }
-        let removed = decode(&frame.body, self.link.session.limits()).and_then(|Named { id }| {
-            let unknown = || (code::NO_SUCH_FILTER, "this connection has no such filter".to_owned());
-            self.running.remove(&id).map(drop).ok_or_else(unknown)
-        });
+        // An unknown filter is no error, as in FISCO: SDKs ask any of their nodes, and a filter may just have ended.
+        let removed =
+            decode(&frame.body, self.link.session.limits()).map(|Named { id }| drop(self.running.remove(&id)));
         self.answer(frame, removed);
     }
 
@@ -259,6 +262,7 @@ impl Filter {
         let session = &self.link.session;
         let mut commits = Commits::of(self.asked.group);
         let mut next = self.asked.from.map(LogCursor::at);
+        tokio::time::sleep(FIRST_EVENTS_PAUSE).await;
         while next.is_none_or(|next| next.height <= self.asked.to) {
             let head = commits.group(session).map(|group| group.head().height);
             next = next.or_else(|| head.map(LogCursor::at));

@@ -28,8 +28,9 @@ pub(crate) struct Dialect {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Offer {
-    minimum_support: u32,
-    maximum_support: u32,
+    /// A missing bound is version 1, as in FISCO.
+    minimum_support: Option<u32>,
+    maximum_support: Option<u32>,
     #[serde(default)]
     client_type: String,
 }
@@ -44,8 +45,8 @@ impl Dialect {
     /// Parses a client's handshake, and selects the highest protocol version that both sides support.
     pub(super) fn negotiate(body: &[u8]) -> Result<Self, HandshakeError> {
         let offer: Offer = serde_json::from_slice(body).map_err(HandshakeError::Malformed)?;
-        let least = offer.minimum_support;
-        let most = offer.maximum_support;
+        let least = offer.minimum_support.unwrap_or(1);
+        let most = offer.maximum_support.unwrap_or(1);
         let version = most.min(VERSION_MAX);
         if version < least.max(1) {
             return Err(HandshakeError::Versions { least, most });

@@ -19,8 +19,8 @@ use crate::session::Session;
 /// The capacity of the priority queue for heartbeats. Further frames are dropped, since the client is evidently not
 /// reading.
 const AHEAD_MAX: usize = 16;
-/// The size up to which queued frames are combined into one write. It is the size of a TLS record.
-const WRITE_BYTES: usize = 16 << 10;
+/// The size of the pieces in which a long AMOP message is written.
+const PIECE_BYTES: usize = 64 << 10;
 
 /// Limits the unsent data in the socket's kernel buffer, on Linux. Otherwise an urgent frame could be stuck behind
 /// megabytes that were already written.
@@ -122,31 +122,20 @@ impl Outbox {
     /// Writes frames until the stream fails.
     pub(super) async fn write(mut self, link: &Link, mut stream: impl AsyncWrite + Unpin) -> io::Result<()> {
         loop {
-            let (first, is_message) = tokio::select! {
+            let (frame, is_message) = tokio::select! {
                 biased;
                 Some(frame) = self.ahead.recv() => (frame, false),
                 Some(frame) = self.queue.recv() => (frame, false),
                 Some(frame) = self.messages.recv() => (frame, true),
                 else => return Ok(()),
             };
-            let more = if is_message {
-                &mut self.messages
-            } else {
-                &mut self.queue
-            };
+            // Each frame is written alone, as FISCO does. Caliper and the Go SDK read only the first frame of a TLS record.
             let mut bytes = Vec::new();
-            first.encode(&mut bytes);
-            // Caliper, which stays at version 1, reads only the first frame of a TLS record.
-            while link.dialect().version > 1
-                && bytes.len() < WRITE_BYTES
-                && let Ok(next) = more.try_recv()
-            {
-                next.encode(&mut bytes);
-            }
+            frame.encode(&mut bytes);
             let flow = &link.session.flow;
             if is_message {
                 // In pieces, so that a slow reader of a long message shows progress.
-                for piece in bytes.chunks(4 * WRITE_BYTES) {
+                for piece in bytes.chunks(PIECE_BYTES) {
                     stream.write_all(piece).await?;
                     flow.unread.release_message(piece.len());
                 }

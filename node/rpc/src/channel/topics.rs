@@ -24,7 +24,9 @@ pub(super) fn parse(body: &[u8]) -> Result<Topics, End> {
         return Err(oversized());
     }
     let malformed = |error| End::Fault(ChannelFault::Malformed, format!("the list of topics: {error}"));
-    let topics: Topics = serde_json::from_slice(body).map_err(malformed)?;
+    // FISCO takes `null` for no topics, and Go writes an empty list that way.
+    let topics: Option<Topics> = serde_json::from_slice(body).map_err(malformed)?;
+    let topics = topics.unwrap_or_default();
     if topics.len() > TOPICS_MAX || topics.iter().any(|topic| topic.len() > TOPIC_BYTES_MAX) {
         return Err(oversized());
     }

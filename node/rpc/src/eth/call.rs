@@ -39,8 +39,20 @@ pub(super) fn context_with(
     state: Option<BTreeMap<Address, AccountOverrideObject>>,
     block: Option<BlockOverridesObject>,
 ) -> Result<CallContext, RpcError> {
+    let selector = call.arguments.optional(1, "block")?.unwrap_or_default();
+    context_at(call, group, selector, is_estimate, state, block)
+}
+
+/// Builds the execution context for the block `selector`. The other arguments are those of [`context_with`].
+pub(super) fn context_at(
+    call: &Call<'_>,
+    group: &dyn GroupBackend,
+    selector: BlockSelector,
+    is_estimate: bool,
+    state: Option<BTreeMap<Address, AccountOverrideObject>>,
+    block: Option<BlockOverridesObject>,
+) -> Result<CallContext, RpcError> {
     let limit = call.limits().override_values;
-    let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
     Ok(CallContext {
         height: selector.resolve(group)?,
         in_next_block: selector == BlockSelector::Pending || (is_estimate && selector == BlockSelector::Head),

@@ -14,6 +14,7 @@ mod logs;
 mod node;
 mod nonce_queries;
 mod objects;
+mod parity_trace;
 mod pool;
 mod raw;
 mod receipt_wait;
@@ -101,6 +102,13 @@ pub(crate) static OF_GROUP: &[(&str, Work)] = &[
     ("debug_traceBlockByNumber", Trace(trace::block)),
     ("debug_traceBlockByHash", Trace(trace::block)),
     ("debug_traceCall", Trace(trace::call)),
+    ("trace_transaction", Trace(parity_trace::transaction)),
+    ("trace_get", Trace(parity_trace::get)),
+    ("trace_block", Trace(parity_trace::block)),
+    ("trace_filter", Trace(parity_trace::filter)),
+    ("trace_replayTransaction", Trace(parity_trace::replay_transaction)),
+    ("trace_replayBlockTransactions", Trace(parity_trace::replay_block)),
+    ("trace_call", Trace(parity_trace::call)),
     ("eth_gasPrice", Now(fees::zero)),
     ("eth_maxPriorityFeePerGas", Now(fees::zero)),
     ("eth_baseFee", Now(fees::zero)),

@@ -286,19 +286,9 @@ pub(crate) struct ReceiptObject<'a> {
     effective_gas_price: Quantity,
     logs: Vec<LogObject<'a>>,
     logs_bloom: &'a Bloom,
+    /// The revert data of a failed transaction, as in Besu. Connectors decode the field as hex.
     #[serde(skip_serializing_if = "Option::is_none")]
-    revert_reason: Option<String>,
-}
-
-/// Returns the error message of a transaction that failed on a limit or permission that Ethereum does not have. An
-/// ordinary revert gives `None`, because clients can get its reason by repeating the call.
-fn ledger_reason(receipt: &Receipt) -> Option<String> {
-    const REVERT: u32 = 22;
-    let arguments = receipt
-        .output
-        .get(4..)
-        .filter(|_| !receipt.succeeded() && receipt.status != REVERT)?;
-    <String as alloy_sol_types::SolValue>::abi_decode(arguments).ok()
+    revert_reason: Option<&'a Bytes>,
 }
 
 impl<'a> ReceiptObject<'a> {
@@ -356,7 +346,7 @@ impl<'a> ReceiptObject<'a> {
                 .map(|(log, i)| LogObject::build(log, hash, location, i))
                 .collect(),
             logs_bloom: &receipt.logs_bloom,
-            revert_reason: ledger_reason(receipt),
+            revert_reason: Some(&receipt.output).filter(|output| !receipt.succeeded() && !output.is_empty()),
         }
     }
 }

@@ -7,7 +7,7 @@ use althing_types::rpc_code::{METHOD_NOT_FOUND, SERVER};
 use althing_types::{Address, B256};
 use serde::{Deserialize, Serialize};
 
-use crate::backend::{BackendError, GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
+use crate::backend::{BackendError, GethDebugTracingOptions, GethTrace, GroupBackend, TraceError, TraceOptions};
 use crate::error::RpcError;
 use crate::eth::call::{context_with, request};
 use crate::session::{Answer, Call};
@@ -25,10 +25,7 @@ pub(super) fn transaction(call: &Call<'_>) -> Answer {
         )
     };
     let at = group.transaction(&hash)?.ok_or_else(unknown)?.location;
-    let only = Some(at.index as usize);
-    let traces = bounded(call, &options, || {
-        group.trace_block(at.height, only, &options, &call.cancel)
-    })?;
+    let traces = of_block(call, &*group, at.height, Some(at.index as usize), &options)?;
     call.answer(&traces.first().ok_or_else(unknown)?.1)
 }
 
@@ -44,11 +41,31 @@ pub(super) fn block(call: &Call<'_>) -> Answer {
     let options = options(call, 1)?;
     let group = call.group()?;
     let height = call.arguments.required::<BlockSelector>(0, "block")?.resolve(&*group)?;
-    let traces = bounded(call, &options, || {
-        group.trace_block(height, None, &options, &call.cancel)
-    })?;
+    let traces = of_block(call, &*group, height, None, &options)?;
     let object = |(tx_hash, result)| TransactionTrace { tx_hash, result };
     call.answer(&traces.into_iter().map(object).collect::<Vec<_>>())
+}
+
+/// Traces all transactions of a block, or the one at the index `only`. Each call of a flat trace gets its block and transaction.
+pub(super) fn of_block(
+    call: &Call<'_>,
+    group: &dyn GroupBackend,
+    height: u64,
+    only: Option<usize>,
+    options: &TraceOptions,
+) -> Result<Vec<(B256, GethTrace)>, RpcError> {
+    let mut traces = bounded(call, options, || group.trace_block(height, only, options, &call.cancel))?;
+    let block_hash = group.header(height)?.map(|header| header.hash);
+    for (position, (hash, trace)) in (only.unwrap_or(0) as u64..).zip(&mut traces) {
+        let GethTrace::FlatCallTracer(calls) = trace else { break };
+        for traced in calls {
+            traced.block_hash = block_hash;
+            traced.block_number = Some(height);
+            traced.transaction_hash = Some(*hash);
+            traced.transaction_position = Some(position);
+        }
+    }
+    Ok(traces)
 }
 
 /// The options that `debug_traceCall` accepts in addition to those of the tracer.
@@ -78,18 +95,24 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
 
 /// Parses the tracing options in the parameter at `index`. Fails if tracing is disabled on this node.
 fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
+    let bytes_max = bytes_max(call)?;
+    let geth: GethDebugTracingOptions = call.arguments.optional(index, "options")?.unwrap_or_default();
+    Ok(TraceOptions { geth, bytes_max })
+}
+
+/// Returns the size limit for the traces of one request. Fails if tracing is disabled on this node.
+pub(super) fn bytes_max(call: &Call<'_>) -> Result<usize, RpcError> {
     let bytes_max = call.limits().trace_bytes as usize;
     if bytes_max == 0 {
         let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node";
         return Err(RpcError::new(METHOD_NOT_FOUND, message));
     }
-    let geth: GethDebugTracingOptions = call.arguments.optional(index, "options")?.unwrap_or_default();
-    Ok(TraceOptions { geth, bytes_max })
+    Ok(bytes_max)
 }
 
 /// Runs `trace`, cancels it when the client's `timeout` option expires, and converts its errors. The request's own
 /// deadline still applies.
-fn bounded<T>(
+pub(super) fn bounded<T>(
     call: &Call<'_>,
     options: &TraceOptions,
     trace: impl FnOnce() -> Result<T, TraceError>,

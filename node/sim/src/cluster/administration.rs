@@ -25,6 +25,10 @@ impl Cluster {
             self.give_up_snapshots_of_former_members();
             self.keep_a_truthful_source();
         }
+        if self.plan.genesis.snapshot.is_some() {
+            let node = self.random.index(self.nodes.len());
+            self.load_genesis_snapshot(node);
+        }
         if !self.has_pending_vote() {
             self.govern();
         }

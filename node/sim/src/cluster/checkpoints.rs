@@ -198,8 +198,10 @@ impl Cluster {
     }
 
     pub(super) fn extend_false_chain(&mut self, n: usize) {
-        let transaction = self.document(n, 1);
-        self.submit(n, vec![transaction]);
+        if !self.load_genesis_snapshot(n) {
+            let transaction = self.document(n, 1);
+            self.submit(n, vec![transaction]);
+        }
     }
 }
 

@@ -11,6 +11,7 @@ use althing_types::{Address, Bytes, FiscoRequest, U256};
 
 use super::event::Event;
 use super::{Cluster, Phase};
+use crate::genesis_snapshot;
 use crate::swarm::Feature;
 
 /// The number of the account that signs the transactions of clients.
@@ -44,6 +45,9 @@ impl Cluster {
         let Some(n) = self.random.choose(members) else {
             return;
         };
+        if self.load_genesis_snapshot(n) {
+            return;
+        }
         let is_wanted = |feature| self.phase == Phase::Faults && self.plan.has(feature);
         let transactions = if is_wanted(Feature::Replacements) && self.random.per_mille(100) {
             let duration_ms = self.random.below(3_000);
@@ -72,6 +76,25 @@ impl Cluster {
             vec![self.sign(n, CLIENT, contract, words.concat().into())]
         };
         self.submit(n, transactions);
+    }
+
+    /// If node `n` lacks a part of the genesis snapshot, submits some random chunks to it and returns true. They may be pending
+    /// or loaded already.
+    pub(super) fn load_genesis_snapshot(&mut self, n: usize) -> bool {
+        let Some(replica) = self.nodes[n]
+            .replica()
+            .filter(|it| it.loading().is_ok_and(|it| it.is_some()))
+        else {
+            return false;
+        };
+        for chunk in genesis_snapshot::chunks() {
+            if self.random.per_mille(500) {
+                // A node that refuses it, for example because it is no member, is asked again later.
+                let _ = replica.submit_chunk(chunk.clone());
+            }
+        }
+        self.apply_effects(n);
+        true
     }
 
     /// A new transaction with this many bytes of input, for node `n`.

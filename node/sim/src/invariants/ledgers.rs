@@ -10,6 +10,7 @@ use althing_types::{Address, BLOCK_LIMIT_BLOCKS, StateReader};
 use super::blocks::check_certificate;
 use super::history::History;
 use super::{Verdict, Violation, require, stored};
+use crate::genesis_snapshot;
 use crate::plan::Plan;
 
 /// Hashes the rows of the latest state, and requires that the code of each account is there. The state root would not do, because without
@@ -17,6 +18,10 @@ use crate::plan::Plan;
 pub(crate) fn state_digest(ledger: &Ledger, storage: &dyn Storage) -> Result<u64, Violation> {
     let mut hasher = DefaultHasher::new();
     let state = ledger.state_latest();
+    if ledger.genesis().snapshot.is_some() {
+        let is_incomplete = stored(genesis_snapshot::is_incomplete(&state).map(Some), "the state")?;
+        require(!is_incomplete, "equal state", "it lacks a part of the genesis snapshot")?;
+    }
     for column in [Column::Accounts, Column::Slots] {
         for row in storage.iterate(column, &[]) {
             let (key, value) = stored(row.map(Some), "the state")?;

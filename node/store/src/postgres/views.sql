@@ -1,5 +1,5 @@
 -- The views of docs/operations/sql.md. They decode the ledger's records when they are read, so a commit writes nothing for them.
--- N is the group. The records are those of node/ledger/src/records.rs, and a table's rows those of node/execution/src/tables/row.rs.
+-- N is the group. The records are those of node/ledger/src/records.rs, and a table's rows those of node/execution/src/tables/page.rs.
 CREATE SCHEMA group_N;
 
 -- The contents of consecutive RLP items, each without its header.
@@ -138,13 +138,16 @@ FROM store_N.decoded_receipts,
      group_N.rlp_items(emitted.encoded) event,
      group_N.rlp_items(event[2]) topic;
 
--- Each slot of the contract 0x1002 holds the hash of a row, without leading zeros.
+-- Each slot of the contract 0x1002 holds the hash of a page of rows, without leading zeros. A removed row has no fields.
 CREATE VIEW group_N.table_rows AS
-SELECT group_N.as_text(item[1]) AS table_name,
-       group_N.as_text(item[2]) AS key,
-       group_N.as_bigint(item[3]) AS place,
+SELECT group_N.as_text(page[1]) AS table_name,
+       group_N.as_text(page[2]) AS key,
+       group_N.as_bigint(page[3]) + listed.number - 1 AS place,
        (SELECT jsonb_object_agg(group_N.as_text(item[name]), group_N.as_text(item[name + 1]))
-        FROM generate_series(4, cardinality(item), 2) name) AS fields
+        FROM generate_series(1, cardinality(item), 2) name) AS fields
 FROM store_N.slots JOIN store_N.code ON code.key = decode(lpad(encode(slots.value, 'hex'), 64, '0'), 'hex'),
-     group_N.rlp_list(code.value) item
-WHERE slots.key >= decode(lpad('1002', 40, '0'), 'hex') AND slots.key < decode(lpad('1003', 40, '0'), 'hex');
+     group_N.rlp_list(code.value) page,
+     unnest(page[4:]) WITH ORDINALITY listed (encoded, number),
+     group_N.rlp_items(listed.encoded) item
+WHERE slots.key >= decode(lpad('1002', 40, '0'), 'hex') AND slots.key < decode(lpad('1003', 40, '0'), 'hex')
+  AND listed.encoded <> '';

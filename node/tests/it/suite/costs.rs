@@ -35,7 +35,8 @@ fn receipt_of(code: &[u8]) -> Value {
 fn receipt_names_the_work_limit_and_its_vote() {
     // STATICCALL to P256VERIFY with 160 bytes, again and again.
     let receipt = receipt_of(&hex!("5b5f5f60a05f6101005afa505f56"));
-    let reason = receipt["revertReason"].as_str().unwrap();
+    let data = hex::decode(receipt["revertReason"].as_str().unwrap()).unwrap();
+    let reason = althing_execution::decode_revert_reason(&data).unwrap();
     assert!(
         reason.starts_with("work limit exceeded") && reason.contains("consensus_timeout"),
         "{receipt}"

@@ -13,6 +13,10 @@ pub const ACCOUNTS_BYTES_MAX: usize = 192 * 1024;
 /// The highest nonce of a genesis account: the largest integer that JavaScript clients can read safely.
 const NONCE_MAX: u64 = (1 << 53) - 1;
 
+/// The first bytes of the address of every handle of a table. FISCO numbers its handles from 0x10001, where other chains have
+/// contracts.
+const HANDLE_PREFIX: [u8; 12] = [0x10, 0x01, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+
 /// The reason why one account of a genesis is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AccountFault {
@@ -26,7 +30,9 @@ pub enum AccountFault {
     CodeSyntax,
     #[error("0x1000 to 0x1fff and 0x5000 to 0x5fff are reserved for system contracts; choose another address")]
     SystemAddress,
-    #[error("0x10000 to 0xffffffff are reserved for the handles of tables; choose another address")]
+    #[error(
+        "addresses that begin with 0x100100000000000000000000 are reserved for the handles of tables; choose another address"
+    )]
     TableAddress,
     #[error("0x1 to 0x1ff are reserved for precompiled contracts and take only a balance; choose another address")]
     PrecompileAddress,
@@ -93,7 +99,7 @@ pub enum AccountsError {
     #[error("account {0:#x}: {1}")]
     Account(Address, AccountFault),
     #[error(
-        "the accounts take {0} bytes, and at most {ACCOUNTS_BYTES_MAX} are accepted; a byte of code counts 2 and a word of storage 138. Create the rest by transactions"
+        "the accounts take {0} bytes, and at most {ACCOUNTS_BYTES_MAX} are accepted; a byte of code counts 2 and a word of storage 138. For more, make a snapshot with `althing state import`"
     )]
     TooLarge(usize),
 }
@@ -185,18 +191,16 @@ impl GenesisAccount {
 
     fn check(&self, address: &Address) -> Result<(), AccountFault> {
         let has_code = !self.code.is_empty();
-        // Whole ranges, so that a later protocol version can add contracts without another rule here.
-        let why = match small_number(address) {
-            Some(0x1000..=0x1fff | 0x5000..=0x5fff) => AccountFault::SystemAddress,
-            Some(0x1_0000..) => AccountFault::TableAddress,
-            _ if is_precompile(address) && (has_code || self.nonce != 0 || !self.storage.is_empty()) => {
-                AccountFault::PrecompileAddress
-            }
-            _ if !has_code && !self.storage.is_empty() => AccountFault::StorageWithoutCode,
-            _ if *self == Self::default() => AccountFault::Empty,
-            _ if self.code.starts_with(&[0xef]) => AccountFault::ReservedCodePrefix,
-            _ if self.nonce > NONCE_MAX => AccountFault::NonceTooHigh,
-            _ => return Ok(()),
+        check_address(address, has_code || self.nonce != 0 || !self.storage.is_empty())?;
+        check_nonce(self.nonce)?;
+        let why = if !has_code && !self.storage.is_empty() {
+            AccountFault::StorageWithoutCode
+        } else if *self == Self::default() {
+            AccountFault::Empty
+        } else if self.code.starts_with(&[0xef]) {
+            AccountFault::ReservedCodePrefix
+        } else {
+            return Ok(());
         };
         Err(why)
     }
@@ -232,12 +236,44 @@ impl GenesisAccount {
 
 /// Verifies the EIP-55 checksum of an address that is written in mixed case. Coins at a mistyped address would be lost
 /// for good.
-fn check_spelling(text: &str, address: &Address) -> Result<(), AccountFault> {
+pub fn check_spelling(text: &str, address: &Address) -> Result<(), AccountFault> {
     let has = |case: fn(&u8) -> bool| text.bytes().skip(2).any(|digit| case(&digit));
     if has(u8::is_ascii_lowercase) && has(u8::is_ascii_uppercase) && text != address.to_checksum(None) {
         return Err(AccountFault::Checksum);
     }
     Ok(())
+}
+
+/// Checks that a group can begin with an account at `address`. `has_more_than_balance` is whether it has code, storage or a nonce.
+pub fn check_address(address: &Address, has_more_than_balance: bool) -> Result<(), AccountFault> {
+    // Whole ranges, so that a later protocol version can add contracts without another rule here.
+    match small_number(address) {
+        Some(0x1000..=0x1fff | 0x5000..=0x5fff) => Err(AccountFault::SystemAddress),
+        _ if handle_number(address).is_some() => Err(AccountFault::TableAddress),
+        _ if is_precompile(address) && has_more_than_balance => Err(AccountFault::PrecompileAddress),
+        _ => Ok(()),
+    }
+}
+
+/// Checks that a group can begin with an account that has this nonce.
+pub const fn check_nonce(nonce: u64) -> Result<(), AccountFault> {
+    if nonce > NONCE_MAX {
+        Err(AccountFault::NonceTooHigh)
+    } else {
+        Ok(())
+    }
+}
+
+/// Returns the address of a transaction's handle with this number, counted from 1. A handle is a temporary contract that stands
+/// for a table, a row or a condition.
+pub fn handle_address(number: u64) -> Address {
+    Address::from_slice(&[&HANDLE_PREFIX[..], &number.to_be_bytes()].concat())
+}
+
+/// Returns the number of the handle at `address`, or `None` if the address is outside the range of handles.
+pub fn handle_number(address: &Address) -> Option<u64> {
+    let number = address.as_slice().strip_prefix(&HANDLE_PREFIX)?;
+    Some(u64::from_be_bytes(number.try_into().ok()?))
 }
 
 /// Returns whether the address is in the range reserved for Ethereum's precompiled contracts, 0x1 to 0x1ff.

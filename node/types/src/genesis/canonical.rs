@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, FORMAT_VERSION, Genesis,
-    GenesisAccount, GenesisError, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, limits,
+    GenesisAccount, GenesisError, GenesisSnapshot, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, limits,
 };
 use crate::permissions::{Grantees, PermissionError, Permissions};
 use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
@@ -34,11 +34,11 @@ struct Document {
     cryptography: Cryptography,
     evm_chain_id: u64,
     evm_hash: EvmHash,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    fisco_semantics: bool,
     format_version: u32,
     gas_limit: u64,
     group_id: GroupId,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    millisecond_timestamps: bool,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     permissions: BTreeMap<String, String>,
     predeploys: BTreeSet<Predeploy>,
@@ -46,6 +46,8 @@ struct Document {
     privacy_contracts: bool,
     protocol_version: u32,
     sealers: Vec<NodeId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    snapshot: Option<GenesisSnapshot>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     snapshot_interval: Option<u64>,
     state: StateKind,
@@ -208,7 +210,7 @@ impl From<&Genesis> for Document {
             format_version: FORMAT_VERSION,
             gas_limit: genesis.gas_limit,
             group_id: genesis.group_id,
-            millisecond_timestamps: genesis.evm_options.millisecond_timestamps,
+            fisco_semantics: genesis.evm_options.fisco_semantics,
             permissions: permissions
                 .map(|(permission, grantees)| (permission.to_string(), grantees.to_string()))
                 .collect(),
@@ -216,6 +218,7 @@ impl From<&Genesis> for Document {
             privacy_contracts: genesis.evm_options.privacy_contracts,
             protocol_version: genesis.protocol_version,
             sealers: genesis.sealers.as_slice().to_vec(),
+            snapshot: genesis.snapshot,
             snapshot_interval: Some(genesis.snapshot_interval).filter(|it| *it != SNAPSHOT_INTERVAL_DEFAULT),
             state: genesis.state,
             timestamp_ms: genesis.timestamp_ms,
@@ -256,7 +259,7 @@ impl Document {
             evm_chain_id: self.evm_chain_id,
             evm_hash: self.evm_hash,
             evm_options: EvmOptions {
-                millisecond_timestamps: self.millisecond_timestamps,
+                fisco_semantics: self.fisco_semantics,
                 privacy_contracts: self.privacy_contracts,
             },
             gas_limit: self.gas_limit,
@@ -269,6 +272,7 @@ impl Document {
             permissions: permissions(&self.permissions)
                 .map_err(|error| GenesisError::Document(format!("has wrong permissions: {error}")))?,
             predeploys: self.predeploys,
+            snapshot: self.snapshot,
         })
     }
 }

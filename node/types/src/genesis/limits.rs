@@ -17,6 +17,11 @@ pub const CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER / 32_768;
 pub(super) const EVM_CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER;
 /// The valid range for the time of block 0, in milliseconds since 1970.
 pub(super) const TIMESTAMPS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
+/// The valid numbers of the block from which a genesis snapshot was taken.
+pub(super) const SOURCE_BLOCKS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
+/// The lowest gas limit of a group with a genesis snapshot. It covers the intrinsic gas of a chunk of the usual size, and no vote
+/// can raise it until the snapshot is loaded.
+const SNAPSHOT_GAS_LIMIT_MIN: u64 = 10_000_000;
 /// The valid range for the limit on transactions per block.
 pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=crate::codec::BLOCK_TRANSACTIONS_MAX;
 /// The valid range for the timeout of the first consensus round, in milliseconds. No round may last longer than a
@@ -65,6 +70,18 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
     )?;
     range("chainId", genesis.chain_id, CHAIN_IDS)?;
     range("timestampMs", genesis.timestamp_ms, TIMESTAMPS)?;
+    if let Some(snapshot) = &genesis.snapshot {
+        range(
+            "snapshot.sourceBlock",
+            snapshot.source_block.unwrap_or(0),
+            SOURCE_BLOCKS,
+        )?;
+        range("gasLimit", genesis.gas_limit, SNAPSHOT_GAS_LIMIT_MIN..=SAFE_INTEGER)?;
+        if !genesis.accounts.is_empty() {
+            let accepted = "either accounts or a snapshot; put the accounts into the snapshot";
+            return Err(rule(source, "accounts", "given with a snapshot", accepted));
+        }
+    }
     range(
         "consensus.maxTransactions",
         genesis.consensus.max_transactions.into(),

@@ -12,8 +12,8 @@ mod parse;
 mod render;
 
 pub use accounts::{
-    ACCOUNTS_BYTES_MAX, AccountFault, AccountText, Accounts, AccountsError, GenesisAccount, is_precompile,
-    parse_quantity,
+    ACCOUNTS_BYTES_MAX, AccountFault, AccountText, Accounts, AccountsError, GenesisAccount, check_address, check_nonce,
+    check_spelling, handle_address, handle_number, is_precompile, parse_quantity,
 };
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,
@@ -28,7 +28,7 @@ use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
-use crate::{Address, FaultModel, GroupId, SealerSet, Snapshots, Steps};
+use crate::{Address, B256, FaultModel, GroupId, SealerSet, Snapshots, Steps};
 
 /// The format version of the canonical JSON document of a genesis.
 pub const FORMAT_VERSION: u32 = 1;
@@ -82,6 +82,8 @@ pub struct Genesis {
     pub accounts: Accounts,
     /// Contracts that exist from block 0 on.
     pub predeploys: BTreeSet<Predeploy>,
+    /// The state from another chain with which the group begins, if any.
+    pub snapshot: Option<GenesisSnapshot>,
 }
 
 impl Genesis {
@@ -118,8 +120,23 @@ impl Genesis {
             permissions: Permissions::default(),
             accounts: Accounts::default(),
             predeploys: BTreeSet::new(),
+            snapshot: None,
         })
     }
+}
+
+/// Names the state that a group's first blocks load, and records the chain from which it was taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct GenesisSnapshot {
+    /// The hash of the snapshot, as `althing state import` and `althing state export` print it.
+    pub hash: B256,
+    /// The number of the source chain's last block, if it had blocks. It has no effect on the group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source_block: Option<u64>,
+    /// The hash of that block.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source_block_hash: Option<B256>,
 }
 
 /// The set of cryptographic algorithms that a consortium uses, called its edition.
@@ -224,8 +241,9 @@ pub enum EvmHash {
 /// The ways in which a group's EVM may follow FISCO instead of Ethereum. All are off by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EvmOptions {
-    /// Whether contracts see `block.timestamp` in milliseconds. Headers always use seconds.
-    pub millisecond_timestamps: bool,
+    /// Whether contracts behave as on FISCO: `block.timestamp` counts milliseconds, and `selfdestruct` ends a contract of any
+    /// age. Headers always use seconds.
+    pub fisco_semantics: bool,
     /// Whether the privacy system contracts at 0x5003 to 0x5005 are enabled.
     pub privacy_contracts: bool,
 }

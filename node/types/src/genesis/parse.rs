@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use super::limits::{self, rule};
 use super::{
     AccountText, Accounts, AccountsError, BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography,
-    EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy, SNAPSHOT_INTERVAL_DEFAULT,
-    Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
+    EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, GenesisSnapshot, PROTOCOL_VERSION_DEFAULT, Predeploy,
+    SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -63,6 +63,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
     let accounts = read_accounts(file_name, file.section(&["accounts"])?)?;
     let predeploys = read_predeploys(file.section(&["predeploy"])?)?;
     let permissions = read_permissions(file.section(&["permissions"])?)?;
+    let snapshot = read_snapshot(file.section(&["snapshot"])?)?;
     ignore_fisco_only(&mut file)?;
     file.finish()?;
     let genesis = Genesis {
@@ -87,6 +88,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
         committee,
         permissions,
         predeploys,
+        snapshot,
     };
     limits::check(file_name, &genesis)?;
     Ok(genesis)
@@ -144,6 +146,22 @@ fn read_state(mut section: SectionReader) -> Result<(StateKind, u64), IniError> 
     Ok((state, interval))
 }
 
+fn read_snapshot(mut section: SectionReader) -> Result<Option<GenesisSnapshot>, IniError> {
+    let accepted = "0x and 64 hex digits";
+    let hash = section.optional(&["hash"], accepted, |text| text.parse().ok())?;
+    let source_block = section.value(&["source_block"], number(limits::SOURCE_BLOCKS))?;
+    let source_block_hash = section.optional(&["source_block_hash"], accepted, |text| text.parse().ok())?;
+    if hash.is_none() && (source_block.is_some() || source_block_hash.is_some()) {
+        return Err(section.missing("hash", accepted));
+    }
+    section.finish()?;
+    Ok(hash.map(|hash| GenesisSnapshot {
+        hash,
+        source_block,
+        source_block_hash,
+    }))
+}
+
 fn read_gas_limit(mut section: SectionReader) -> Result<u64, IniError> {
     let limit = section.value_or(&["gas_limit"], number(limits::GAS_LIMITS), GAS_LIMIT_DEFAULT)?;
     section.finish()?;
@@ -178,7 +196,7 @@ fn read_evm(mut section: SectionReader, chain_id: u64, group: GroupId) -> Result
     let hashes = &[("keccak256", EvmHash::Keccak256), ("sm3", EvmHash::Sm3)];
     let hash = section.value_or(&["hash", "evm_hash"], choice(hashes), EvmHash::Keccak256)?;
     let options = EvmOptions {
-        millisecond_timestamps: section.value_or(&["millisecond_timestamps"], boolean(), false)?,
+        fisco_semantics: section.value_or(&["fisco_semantics"], boolean(), false)?,
         privacy_contracts: section.value_or(&["privacy_contracts"], boolean(), false)?,
     };
     // FISCO's free storage changes the gas table, which the protocol version fixes here.

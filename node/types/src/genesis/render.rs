@@ -23,8 +23,8 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     ini.section("evm")
         .plain("chain_id", genesis.evm_chain_id)
         .plain("hash", hash_name(genesis.evm_hash));
-    if genesis.evm_options.millisecond_timestamps {
-        ini.plain("millisecond_timestamps", true);
+    if genesis.evm_options.fisco_semantics {
+        ini.plain("fisco_semantics", true);
     }
     if genesis.evm_options.privacy_contracts {
         ini.plain("privacy_contracts", true);
@@ -50,6 +50,15 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     }
     if !genesis.accounts.is_empty() {
         ini.section("accounts").plain("list", genesis.accounts.json());
+    }
+    if let Some(snapshot) = &genesis.snapshot {
+        ini.section("snapshot").plain("hash", snapshot.hash);
+        if let Some(block) = snapshot.source_block {
+            ini.plain("source_block", block);
+        }
+        if let Some(hash) = snapshot.source_block_hash {
+            ini.plain("source_block_hash", hash);
+        }
     }
     ini.section("predeploy");
     for (word, predeploy) in [("multicall3", Predeploy::Multicall3), ("create2", Predeploy::Create2)] {

@@ -63,6 +63,11 @@ fn genesis() -> impl Strategy<Value = Genesis> {
     (numbers, words, consensus(), sealers, seats()).prop_map(|(numbers, words, consensus, sealers, committee)| {
         let predeploys = [(words.4, Predeploy::Multicall3), (words.5, Predeploy::Create2)];
         Genesis {
+            snapshot: words.5.then_some(althing_types::genesis::GenesisSnapshot {
+                hash: althing_types::B256::repeat_byte(1),
+                source_block: words.4.then_some(numbers.0),
+                source_block_hash: words.4.then_some(althing_types::B256::repeat_byte(2)),
+            }),
             protocol_version: 1,
             chain_id: numbers.0,
             group_id: GroupId::try_from(numbers.1).unwrap(),
@@ -79,7 +84,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
             evm_chain_id: numbers.3,
             evm_hash: if words.2 { EvmHash::Sm3 } else { EvmHash::Keccak256 },
             evm_options: EvmOptions {
-                millisecond_timestamps: words.6[0],
+                fisco_semantics: words.6[0],
                 privacy_contracts: words.6[1],
             },
             gas_limit: numbers.4,
@@ -277,10 +282,10 @@ fn a_document_that_is_not_canonical_is_refused() {
 fn an_option_that_one_side_leaves_out_is_a_difference() {
     let without = parse_genesis("group.1.genesis", SEED).unwrap();
     let mut with = without.clone();
-    with.evm_options.millisecond_timestamps = true;
+    with.evm_options.fisco_semantics = true;
     for found in [differences(&with, &without), differences(&without, &with)] {
         let fields: Vec<_> = found.iter().map(|difference| &difference.field).collect();
-        assert_eq!(fields, ["millisecondTimestamps"]);
+        assert_eq!(fields, ["fiscoSemantics"]);
     }
 }
 

@@ -174,7 +174,7 @@ fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) ->
     }
     let text = format!(
         "spec.genesis: the recorded genesis applies: {difference}. A genesis never changes: undo the edit. Change members and settings in \
-         spec.agreed (docs/operations/changes.md), or declare a new Group"
+         spec.agreed (docs/operations/changes.md), or move its state into a new Group (docs/operations/moving-state.md)"
     );
     Obstacle::new(Reason::GenesisRecordDiffers, text)
 }

@@ -301,6 +301,7 @@ impl<'a> BlockRun<'a> {
         let too_much = |what: &str, most| SimulationError::Limit(format!("more than {most} {what}"));
         let out_of_work = || too_much("units of work, which are those of a call", limits.call_work_max());
         self.machine.ctx.chain.carried = self.budget.footprint.clone();
+        self.machine.ctx.chain.may_always_deploy = true;
         let result = match transact(&mut self.machine, asked, Purpose::Call, work) {
             Ok(result) => result,
             Err(TransactError::IntrinsicWork { .. }) if !is_held => return Err(out_of_work()),

@@ -29,7 +29,7 @@ const VERSION_EXISTS: i32 = -51_200;
 const VERSION_TOO_LONG: i32 = -51_201;
 
 /// The maximum length of a contract's name, and of its version, in bytes.
-const NAME_BYTES: usize = 128;
+pub(crate) const NAME_BYTES: usize = 128;
 
 fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     let storage = &mut call.storage();
@@ -60,7 +60,7 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
 
 /// Returns the storage slot in which the contract name service records which of the rows under `name` describes
 /// `version`. The position is counted from 1.
-fn place_slot(name: &[u8], version: &[u8]) -> U256 {
+pub(crate) fn version_slot(name: &[u8], version: &[u8]) -> U256 {
     slot_of(&[&(name.len() as u64).to_be_bytes(), name, version])
 }
 
@@ -68,8 +68,8 @@ fn find(storage: &mut Storage<'_, '_>, name: &[u8], version: &[u8]) -> Result<Op
     if name.len().max(version.len()) > NAME_BYTES {
         return Ok(None);
     }
-    match number_in(storage.read(CNS, place_slot(name, version))?, 0).checked_sub(1) {
-        Some(place) => Rows::new(CNS_TABLE, name).at(storage, place),
+    match number_in(storage.read(CNS, version_slot(name, version))?, 0).checked_sub(1) {
+        Some(place) => Rows::new(CNS_TABLE, name).first_of_page(storage, place),
         None => Ok(None),
     }
 }
@@ -88,7 +88,7 @@ fn insert(
     if version.len() > NAME_BYTES {
         return Ok(VERSION_TOO_LONG);
     }
-    let slot = place_slot(name, version);
+    let slot = version_slot(name, version);
     if !storage.read(CNS, slot)?.is_zero() {
         return Ok(VERSION_EXISTS);
     }
@@ -99,7 +99,8 @@ fn insert(
         return Ok(NO_PERMISSION);
     }
     let row = row::fields_of([("name", name), ("version", version), ("address", address), ("abi", abi)]);
-    let place = Rows::new(CNS_TABLE, name).append(storage, &row)?;
+    // With a page of its own, the row can be found by its place.
+    let place = Rows::new(CNS_TABLE, name).append_page(storage, &row)?;
     storage.write(CNS, slot, U256::from(place.saturating_add(1)))?;
     Ok(DONE)
 }

@@ -2,7 +2,7 @@
 //! derived from its one list.
 
 mod accounts;
-mod cns;
+pub(super) mod cns;
 mod committee;
 mod configuration;
 mod consensus;

@@ -154,6 +154,20 @@ fn reverts_and_halts_say_why() {
         (halt.status, halt.reason.as_str()),
         (status::BAD_JUMP_DESTINATION, "invalid jump destination")
     );
+    // graph-node retries a call for ever unless the error has one of go-ethereum's phrases.
+    for (code, words) in [
+        (&hex!("fe")[..], "invalid opcode"),
+        (&hex!("0c"), "invalid opcode"),
+        (&hex!("01"), "stack underflow"),
+        (&hex!("5b5f5f56"), "stack limit reached 1024"),
+        (&hex!("5f1951"), "out of gas"),
+    ] {
+        let outcome = CallFixture::of(state_with(&[(place(1), code)])).call(&to(place(1), Vec::new()));
+        let Ok(CallOutcome::Halt(halt)) = outcome else {
+            panic!("{outcome:?}")
+        };
+        assert!(halt.reason.starts_with(words), "{}", halt.reason);
+    }
 }
 
 #[test]

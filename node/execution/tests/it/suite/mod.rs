@@ -12,6 +12,7 @@ mod crypto;
 mod faults;
 pub(crate) mod fisco;
 pub(crate) mod genesis;
+mod genesis_snapshot;
 pub(crate) mod lifecycle;
 mod limits;
 mod membership;

@@ -1,4 +1,4 @@
-//! The options of a genesis: time in milliseconds, and the privacy contracts.
+//! The options of a genesis: FISCO's semantics, and the privacy contracts.
 
 use alloy_primitives::{I256, hex};
 use alloy_sol_types::SolValue;
@@ -16,11 +16,11 @@ use super::genesis::genesis;
 use super::support::*;
 
 const PRIVACY: EvmOptions = EvmOptions {
-    millisecond_timestamps: false,
+    fisco_semantics: false,
     privacy_contracts: true,
 };
-const MILLISECONDS: EvmOptions = EvmOptions {
-    millisecond_timestamps: true,
+const FISCO: EvmOptions = EvmOptions {
+    fisco_semantics: true,
     privacy_contracts: false,
 };
 const ADD: (u16, &str) = (0x5003, "paillierAdd(string,string)");
@@ -83,13 +83,34 @@ fn verdict(is_valid: bool, code: i32) -> Vec<u8> {
 #[test]
 fn contracts_see_milliseconds_only_with_the_option() {
     let tx = Tx::call(sender(1), 0, place(1), vec![]);
-    assert_eq!(run(MILLISECONDS, &tx).1[..], word(1_700_000_000_999));
+    assert_eq!(run(FISCO, &tx).1[..], word(1_700_000_000_999));
     assert_eq!(run(PRIVACY, &tx).1[..], word(1_700_000_000));
 }
 
 #[test]
+fn selfdestruct_ends_an_older_contract_only_with_the_option_and_unless_it_is_reverted() {
+    for (options, is_reverted, is_ended) in [(FISCO, 0, true), (FISCO, 1, false), (PRIVACY, 0, false)] {
+        let (rules, mut state) = group_with(options);
+        state.apply(&changes_with(&[(place(2), DESTROYER), (place(3), &proxy(place(2)))]));
+        let block = [
+            Tx::call(sender(1), 0, place(3), words(&[0, 0, is_reverted])).make(),
+            Tx::call(sender(1), 1, place(2), vec![]).make(),
+        ];
+        let executed = execute_block(&rules, &state, &NONE_USED, &context(1), &block, &NEVER).unwrap();
+        assert_eq!(executed.receipts[1].gas_used == 21_000, is_ended, "in the same block");
+        state.apply(
+            &execute_block(&rules, &state, &NONE_USED, &context(1), &block[..1], &NEVER)
+                .unwrap()
+                .changes,
+        );
+        let account = state.account(&place(2)).unwrap().unwrap();
+        assert_eq!(account.code_hash != evm_hash(DESTROYER), is_ended);
+    }
+}
+
+#[test]
 fn the_time_override_of_a_call_is_in_seconds() {
-    for (options, expected) in [(MILLISECONDS, 7_000), (PRIVACY, 7)] {
+    for (options, expected) in [(FISCO, 7_000), (PRIVACY, 7)] {
         let (rules, state) = group_with(options);
         let asked = CallContext {
             rules: &rules,
@@ -123,18 +144,18 @@ fn governance_records_the_same_time_with_milliseconds() {
         let executed = execute_block(&rules, &state, &NONE_USED, &block, &[change.make()], &NEVER);
         executed.unwrap().changes.storage
     };
-    assert_eq!(written(MILLISECONDS, 7_999), written(PRIVACY, 7_000));
-    assert_ne!(written(MILLISECONDS, 7_999), written(MILLISECONDS, 8_000));
+    assert_eq!(written(FISCO, 7_999), written(PRIVACY, 7_000));
+    assert_ne!(written(FISCO, 7_999), written(FISCO, 8_000));
 }
 
 #[test]
 fn privacy_contracts_exist_only_with_the_option() {
     for function in [ADD, GROUP, RING] {
         let has_stub = |options| group_with(options).1.account(&address(function.0)).unwrap().is_some();
-        assert!(has_stub(PRIVACY) && !has_stub(MILLISECONDS));
+        assert!(has_stub(PRIVACY) && !has_stub(FISCO));
         let [without_arguments, _] = calls(function, &[]);
         assert_eq!(run(PRIVACY, &without_arguments).0, status::PRECOMPILED_ERROR);
-        let (status, output) = run(MILLISECONDS, &without_arguments);
+        let (status, output) = run(FISCO, &without_arguments);
         assert_eq!(status, status::REVERT);
         assert!(decode_revert_reason(&output).unwrap().contains("privacyContracts"));
     }

@@ -247,7 +247,7 @@ fn write_permission_follows_signer_when_call_is_nested() {
 }
 
 #[test]
-fn a_question_gets_the_answer_that_a_transaction_would() {
+fn calls_and_estimates_have_the_rights_of_a_transaction_but_a_call_may_deploy() {
     let mut chain = Chain::new();
     let account = chain.existing_account(6);
     let contract = chain.deploy(sender(7), STORE);
@@ -274,12 +274,15 @@ fn a_question_gets_the_answer_that_a_transaction_would() {
             input: vec![0; 64].into(),
             ..CallRequest::default()
         };
-        let Ok(CallOutcome::Revert { output, status, .. }) = chain.with_call_context(|context| call(context, &request))
-        else {
-            panic!("it is not refused");
-        };
-        assert_eq!(status, expected);
-        assert!(reason(&output).contains(words), "{}", reason(&output));
+        match chain.with_call_context(|context| call(context, &request)).unwrap() {
+            // Clients check a contract account's signature with a creation that stores nothing (ERC-6492).
+            CallOutcome::Success { .. } if to.is_none() => {}
+            CallOutcome::Revert { output, status, .. } if to.is_some() => {
+                assert_eq!(status, expected);
+                assert!(reason(&output).contains(words), "{}", reason(&output));
+            }
+            other => panic!("{other:?}"),
+        }
         let Ok(GasEstimate::Revert { output, status }) =
             chain.with_call_context(|context| estimate_gas(context, &request))
         else {

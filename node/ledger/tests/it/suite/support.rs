@@ -79,6 +79,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         },
         permissions: Default::default(),
         predeploys: Default::default(),
+        snapshot: None,
     }
 }
 

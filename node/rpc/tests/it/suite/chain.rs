@@ -15,6 +15,7 @@ use althing_types::query::{
     AccountProof, LogEntry, LogFilter, LogPage, LogQuery, SlotProof, TransactionLocation, TransactionPage,
     TransactionQuery,
 };
+use althing_types::state_transfer::{ExportPage, LoadStatus};
 use althing_types::{
     Account, Block, CommitCertificate, GroupId, HashFn, Header, NodeId, ProofRoots, ProofTree, Receipt,
     RecoveredTransaction, Section, Transaction,
@@ -471,6 +472,14 @@ impl GroupBackend for MemoryGroup {
         _: &Cancel,
     ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
         Err(TraceError::TooLong)
+    }
+
+    fn export_state(&self, _: u64, _: &[u8]) -> Result<ExportPage, BackendError> {
+        Ok(ExportPage::default())
+    }
+
+    fn load_snapshot(&self, _: u64, _: Option<Bytes>) -> Result<LoadStatus, SubmitError> {
+        Ok(LoadStatus::default())
     }
 
     fn trace_call(

@@ -8,6 +8,7 @@ mod handles;
 mod hostile;
 mod parallel;
 mod rights;
+mod snapshot;
 mod state;
 
 use alloy_primitives::{I256, hex};
@@ -37,7 +38,7 @@ fn step(to: Address, call: impl SolCall) -> Step {
 
 /// The n-th handle of a transaction, from 1.
 fn handle(n: u64) -> Address {
-    Address::left_padding_from(&(0x1_0000 + n).to_be_bytes())
+    althing_types::genesis::handle_address(n)
 }
 
 fn int(number: i64) -> I256 {

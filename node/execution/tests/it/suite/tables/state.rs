@@ -97,37 +97,60 @@ fn select_pays_for_its_rows_and_bytes_and_for_no_others() {
     let alone = tables.work(select("k", unmatched));
     tables.fill("m", &[1; 101]);
     tables.fill("l", &["1".repeat(10_001)]);
+    tables.fill("p", &vec!["1".repeat(2_100); 20]);
     assert_eq!(tables.work(select("k", unmatched)), alone);
-    // A word, a value of 21 bytes, and two fields.
-    assert_eq!(
-        tables.work(select("m", unmatched)),
-        alone + 100 * (2_100 + 3_000 + 21 * 4 + 2 * 64)
-    );
+    // All rows are in one page. Each has 8 bytes, and is examined.
+    assert_eq!(tables.work(select("m", unmatched)) - alone, 100 * (8 * 4 + 16) + 2 * 4);
     assert!(tables.work(select("l", unmatched)) >= alone + 40_000);
-    assert!(tables.work(select("m", r#"{"limit":{"limit":"0,1"}}"#)) < alone + 5_000);
-    assert_eq!(tables.code(&[remove("m", r#"{"limit":{"limit":"0,100"}}"#)]), 100);
-    assert_eq!(
-        tables.work(select("m", unmatched)),
-        alone + 2 * 2_100,
-        "removed rows are skipped at once"
+    let first_row = r#"{"limit":{"limit":"0,1"}}"#;
+    assert!(tables.work(select("p", first_row)) < tables.work(select("p", unmatched)) / 5);
+    assert_eq!(tables.code(&[remove("p", r#"{"limit":{"limit":"0,19"}}"#)]), 19);
+    assert!(
+        tables.work(select("p", unmatched)) < alone + 2_110 * 4 + 2 * 2_100,
+        "removed pages are skipped at once"
     );
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(24))]
+#[test]
+fn gas_of_an_insertion_hardly_depends_on_how_full_the_last_page_is() {
+    let mut tables = Tables::new();
+    tables.fill("k", &[1]);
+    let gas: BTreeSet<_> = (0..30)
+        .map(|_| {
+            let (to, input) = insert("k", &format!(r#"{{"a":"{}"}}"#, "v".repeat(300)));
+            tables.chain.call(sender(9), to, input).2.receipts[0].gas_used
+        })
+        .collect();
+    assert!(gas.last().unwrap() - gas.first().unwrap() < 3_500, "{gas:?}");
+}
 
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
+    /// The sizes of the rows make pages of one row, of a few and of many. An update can split a page.
     #[test]
-    fn rows_of_a_key_behave_as_a_list(removals in prop::collection::vec((0..6_usize, 0..8_usize, 0..4_usize), 1..16)) {
+    fn rows_of_a_key_behave_as_a_list(
+        rounds in prop::collection::vec((0..8_usize, 0..10_usize, 0..6_usize, 0..4_usize, any::<bool>()), 1..16),
+    ) {
         let mut tables = Tables::new();
         let empty = tables.chain.state.clone();
         let mut model = vec![];
-        for (round, (added, offset, count)) in removals.into_iter().enumerate() {
-            let rows: Vec<_> = (0..added).map(|row| format!("{round}.{row}")).collect();
+        for (round, (added, offset, count, size, is_removal)) in rounds.into_iter().enumerate() {
+            let padding = "v".repeat([0, 500, 900, 2_500][size]);
+            let rows: Vec<_> = (0..added).map(|row| format!("{round}.{row}{padding}")).collect();
             tables.fill("k", &rows);
             model.extend(rows);
-            let removed = model.drain(offset.min(model.len())..(offset + count).min(model.len())).count();
+            let selected = offset.min(model.len())..(offset + count).min(model.len());
             let limit = format!(r#"{{"limit":{{"limit":"{offset},{count}"}}}}"#);
-            prop_assert_eq!(tables.code(&[remove("k", &limit)]), removed as i64);
+            let change = if is_removal {
+                model.drain(selected.clone());
+                remove("k", &limit)
+            } else {
+                let value = format!("{round}{padding}{padding}");
+                model[selected.clone()].fill(value.clone());
+                update("k", &format!(r#"{{"a":"{value}"}}"#), &limit)
+            };
+            prop_assert_eq!(tables.code(&[change]), selected.len() as i64);
             prop_assert_eq!(&tables.column("k", "{}"), &model);
         }
         tables.code(&[remove("k", "{}")]);

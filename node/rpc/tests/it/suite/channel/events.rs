@@ -55,7 +55,7 @@ async fn filter_from_latest_has_the_current_block_and_new_ones() {
     assert_eq!(page["logs"][1], expected);
     assert_eq!(ask(&mut application, UNREGISTER, json!({})).await, 0);
     channel.server.until("althing_rpc_channel_filters", 0).await;
-    assert_eq!(ask(&mut application, UNREGISTER, json!({})).await, -41007);
+    assert_eq!(ask(&mut application, UNREGISTER, json!({})).await, 0);
 }
 
 #[tokio::test]

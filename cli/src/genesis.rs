@@ -1,23 +1,18 @@
 //! The `althing genesis` command, which converts the genesis files of other Ethereum clients into parts of a Group
 //! manifest.
 
-mod alloc;
-
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::fs::File;
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use althing_operator::accounts::key_warning;
-use althing_types::genesis::{AccountText, Accounts};
+use althing_execution::genesis_snapshot::Entry;
+use althing_types::genesis::{ACCOUNTS_BYTES_MAX, AccountText, Accounts};
 use anyhow::{Context, ensure};
 use clap::Subcommand;
 
+use crate::state::builder::{Builder, Summary};
+use crate::state::{alloc, open};
 use crate::terminal::output::{self, Format};
-
-/// The maximum size in bytes of the input file. It is twenty times the size limit of a genesis's accounts, which leaves
-/// room for white space and comments.
-const FILE_BYTES_MAX: usize = 4 << 20;
 
 /// The subcommands of `althing genesis`.
 #[derive(Debug, Subcommand)]
@@ -36,31 +31,56 @@ pub enum Command {
 /// Fails if the file cannot be read or its accounts cannot be converted.
 pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     let Command::Accounts { file } = command;
-    let imported = read(file).and_then(|text| alloc::import(&text));
-    let imported = imported.with_context(|| file.display().to_string())?;
-    for warning in imported.warnings.into_iter().chain(key_warning(&imported.accounts)) {
+    let (accounts, summary) = read(file).with_context(|| file.display().to_string())?;
+    for warning in &summary.warnings {
         output::line_to_stderr(&format!("warning: {warning}"));
     }
     match format {
-        Format::Json => output::json(&serde_json::json!({"accounts": imported.accounts}))?,
-        Format::Table => output::text(&yaml(&imported.accounts))?,
+        Format::Json => output::json(&serde_json::json!({"accounts": accounts}))?,
+        Format::Table => output::text(&yaml(&accounts))?,
     }
     Ok(true)
 }
 
-fn read(file: &Path) -> anyhow::Result<String> {
-    let source: Box<dyn Read> = match file.to_str() {
-        Some("-") => Box::new(io::stdin()),
-        _ => Box::new(File::open(file)?),
-    };
-    let mut bytes = vec![];
-    source.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+fn read(file: &Path) -> anyhow::Result<(Accounts, Summary)> {
+    let mut builder = Builder::new(&std::env::temp_dir(), &[]);
+    alloc::read(&mut open(file)?, &mut builder)?;
+    let mut texts: Vec<AccountText> = Vec::new();
+    let mut bytes = 0;
+    let mut is_too_large = false;
+    let summary = builder.finish(|entry| {
+        // The encoded entries are smaller than their JSON, so this only bounds the memory. `Accounts` has the exact limit.
+        bytes += entry.encode().len();
+        is_too_large = bytes > ACCOUNTS_BYTES_MAX;
+        match (entry, texts.last_mut()) {
+            _ if is_too_large => {}
+            (
+                Entry::Account {
+                    address,
+                    nonce,
+                    balance,
+                    code,
+                },
+                _,
+            ) => texts.push(AccountText {
+                address: format!("{address:#x}"),
+                balance: Some(balance.to_string()),
+                code: Some(code.to_string()),
+                nonce: Some(nonce),
+                storage: BTreeMap::new(),
+            }),
+            (Entry::Slot { slot, value, .. }, Some(account)) => {
+                drop(account.storage.insert(format!("{slot:#x}"), format!("{value:#x}")))
+            }
+            _ => {}
+        }
+        Ok(())
+    })?;
     ensure!(
-        bytes.len() <= FILE_BYTES_MAX,
-        "the file exceeds {} MiB, far more than a genesis holds; keep the accounts that must be in block 0, and create the rest by transactions",
-        FILE_BYTES_MAX >> 20
+        !is_too_large,
+        "it has more than a genesis can list; make a snapshot with `althing state import`"
     );
-    String::from_utf8(bytes).context("the file is not text")
+    Ok((Accounts::try_from(texts)?, summary))
 }
 
 /// Formats the accounts as YAML, indented for pasting under a Group's `spec.genesis`. All strings are quoted, because

@@ -1,0 +1,199 @@
+//! Collects the entries of a snapshot in any order, checks the rules between them, and yields them sorted.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use althing_execution::genesis_snapshot::{Entry, EntryError};
+use althing_operator::accounts::has_well_known_key;
+use althing_types::genesis::{AccountFault, is_precompile};
+use althing_types::{Address, U256};
+use anyhow::{Context, anyhow, bail, ensure};
+use serde::Serialize;
+
+use super::sorter::Sorter;
+use crate::terminal::output;
+
+/// The maximum number of different warnings, and of empty accounts that a warning names.
+const WARNINGS_MAX: usize = 200;
+const EMPTY_NAMED_MAX: usize = 5;
+/// The number of entries after which the progress is reported again.
+const REPORT_ENTRIES: u64 = 5_000_000;
+
+/// What a snapshot holds, and what was left out of it.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Summary {
+    pub(crate) accounts: u64,
+    pub(crate) slots: u64,
+    pub(crate) pages_of_rows: u64,
+    /// The size of the largest contract or page of rows, in bytes.
+    pub(crate) largest_bytes: usize,
+    pub(crate) warnings: BTreeSet<String>,
+}
+
+impl Summary {
+    fn warn(&mut self, warning: String) {
+        if self.warnings.len() < WARNINGS_MAX {
+            self.warnings.insert(warning);
+        } else {
+            self.warnings
+                .insert("there are more warnings than are shown".to_owned());
+        }
+    }
+}
+
+/// Builds the sorted entries of a snapshot.
+pub(crate) struct Builder {
+    sorter: Sorter,
+    /// The accounts that the user has asked to leave out.
+    skipped: BTreeSet<Address>,
+    summary: Summary,
+}
+
+impl Builder {
+    /// Creates a builder that sorts in `folder`, and leaves out the `skipped` accounts with their storage.
+    pub(crate) fn new(folder: &Path, skipped: &[Address]) -> Self {
+        Self {
+            sorter: Sorter::new(folder),
+            skipped: skipped.iter().copied().collect(),
+            summary: Summary::default(),
+        }
+    }
+
+    pub(super) fn warn(&mut self, warning: String) {
+        self.summary.warn(warning);
+    }
+
+    /// Adds an entry from `line` of the input. An empty account and a slot with the value 0 count only as duplicates.
+    pub(super) fn add(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
+        let owner = match entry {
+            Entry::Account { address, .. } => Some(*address),
+            other => other.required_account(),
+        };
+        if let Some(owner) = owner.filter(|it| self.skipped.contains(it)) {
+            self.warn(format!("the account {owner:#x} is left out, as --skip asks"));
+            return Ok(());
+        }
+        let is_empty = match entry {
+            Entry::Account {
+                nonce, balance, code, ..
+            } => *nonce == 0 && balance.is_zero() && code.is_empty(),
+            Entry::Slot { value, .. } => value.is_zero(),
+            _ => false,
+        };
+        if is_empty {
+            return self.sorter.add(&entry.key(), line, &[]);
+        }
+        entry.check().map_err(|error| match error {
+            EntryError::Account(address, _) => {
+                anyhow!("{error}. With `althing state import`, --skip {address:#x} leaves it out")
+            }
+            other => other.into(),
+        })?;
+        self.sorter.add(&entry.key(), line, &entry.encode())
+    }
+
+    /// Adds an account or a slot of another chain. A slot of a system contract's address is refused, although a snapshot can have some.
+    pub(super) fn add_foreign(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
+        match entry {
+            Entry::Slot { address, .. } if entry.required_account().is_none() => {
+                // The error, or the warning, is that of the account.
+                let account = Entry::Account {
+                    address: *address,
+                    nonce: 1,
+                    balance: U256::ZERO,
+                    code: Default::default(),
+                };
+                self.add(line, &account)
+            }
+            other => self.add(line, other),
+        }
+    }
+
+    /// Passes the entries to `visit`, in the order that gives equal states the same hash.
+    ///
+    /// # Errors
+    ///
+    /// Fails if two entries set the same thing, an account lacks the code that its storage needs, the balances overflow, or there
+    /// is no entry.
+    pub(crate) fn finish(self, mut visit: impl FnMut(Entry) -> anyhow::Result<()>) -> anyhow::Result<Summary> {
+        let mut summary = self.summary;
+        let mut previous: Option<(Vec<u8>, u64)> = None;
+        // The last account that may have storage.
+        let mut holder = None;
+        let mut supply = U256::ZERO;
+        let mut empty = Vec::new();
+        let mut empty_count = 0_u64;
+        let mut count = 0_u64;
+        self.sorter.finish(|key, line, mut encoded| {
+            let entry = (!encoded.is_empty()).then(|| Entry::decode(&mut encoded)).transpose()?;
+            // Every key begins with an address, and that of an account has one more byte.
+            let address = Address::from_slice(&key[..Address::len_bytes()]);
+            let is_account = key.len() == Address::len_bytes() + 1;
+            if let Some((_, first)) = previous.replace((key.to_vec(), line)).filter(|(other, _)| other == key) {
+                let kind = if is_account { "account" } else { "a slot of account" };
+                let what = entry.map_or_else(|| format!("{kind} {address:#x}"), |it| it.to_string());
+                bail!("{what} is listed twice, in lines {first} and {line}; remove one");
+            }
+            let Some(entry) = entry else {
+                if is_account && !is_precompile(&address) && !address.is_zero() {
+                    empty_count += 1;
+                    empty.extend((empty.len() < EMPTY_NAMED_MAX).then(|| format!("{address:#x}")));
+                }
+                return Ok(());
+            };
+            let refused = |fault| anyhow!("line {line}: {}", EntryError::Account(address, fault));
+            match &entry {
+                Entry::Account {
+                    nonce, balance, code, ..
+                } => {
+                    // Coins are never minted, so no later balance can overflow.
+                    supply = supply
+                        .checked_add(*balance)
+                        .ok_or_else(|| refused(AccountFault::SupplyOverflow))?;
+                    holder = (*nonce > 0 || !code.is_empty()).then_some(address);
+                    summary.accounts += 1;
+                    summary.largest_bytes = summary.largest_bytes.max(code.len());
+                    if has_well_known_key(&address) {
+                        summary.warn(format!(
+                            "{address:#x} has a well-known private key, so anyone can sign in its name"
+                        ));
+                    }
+                }
+                Entry::Slot { .. } => summary.slots += 1,
+                Entry::Page(stored) => {
+                    summary.pages_of_rows += 1;
+                    summary.largest_bytes = summary.largest_bytes.max(stored.len());
+                }
+                Entry::ContractWriters { .. } | Entry::TableWriters { .. } => {}
+            }
+            if entry
+                .required_account()
+                .is_some_and(|required| Some(required) != holder)
+            {
+                return Err(refused(AccountFault::StorageWithoutCode));
+            }
+            count += 1;
+            if count.is_multiple_of(REPORT_ENTRIES) {
+                output::line_to_stderr(&format!("{} million entries are written", count / 1_000_000));
+            }
+            visit(entry).context("write the snapshot")
+        })?;
+        ensure!(
+            count > 0,
+            "it gives no account a balance, a nonce or code, and has no table"
+        );
+        if empty_count > 0 {
+            let more = if empty_count > empty.len() as u64 {
+                format!(", {empty_count} in all")
+            } else {
+                String::new()
+            };
+            summary.warn(format!(
+                "accounts without balance, nonce, code and storage are left out: {}{more}",
+                empty.join(", ")
+            ));
+        }
+        Ok(summary)
+    }
+}

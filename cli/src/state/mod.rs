@@ -1,0 +1,206 @@
+//! The commands `state import`, `state export` and `state load`, which move a state into a new group
+//! (docs/operations/moving-state.md).
+//!
+//! ```text
+//! alloc, dump, lines ─ import ─┐
+//! a running group ──── export ─┴─▶ Builder ─▶ the file of a snapshot ── load ─▶ a group whose genesis names its hash
+//! ```
+
+pub(crate) mod alloc;
+pub(crate) mod builder;
+mod dump;
+mod json;
+mod lines;
+mod sorter;
+mod transfer;
+
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, BufWriter, Read};
+use std::path::{Path, PathBuf};
+
+use althing_execution::genesis_snapshot::Writer;
+use althing_types::genesis::GenesisSnapshot;
+use althing_types::{Address, B256};
+use anyhow::{Context, ensure};
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use self::builder::{Builder, Summary};
+pub use self::transfer::{ExportArgs, LoadArgs, export, load};
+use crate::terminal::output::{self, Format};
+
+/// The size in bytes of a contract or row above which the smallest limits of a group could refuse its transaction.
+const LARGE_BYTES: usize = 56 << 10;
+
+/// The subcommands of `state`. `O` holds the options that select a namespace.
+#[derive(Debug, Subcommand)]
+pub enum Command<O: Args> {
+    /// Make a snapshot from a dump of geth, a genesis file of geth, Besu or Parity, or JSON Lines
+    Import(ImportArgs),
+    /// Make a snapshot of a group's state at a block, with its tables, names and contract managers
+    Export {
+        #[command(flatten)]
+        args: ExportArgs,
+        #[command(flatten)]
+        options: O,
+    },
+    /// Load a snapshot into the group whose genesis names it
+    Load {
+        #[command(flatten)]
+        args: LoadArgs,
+        #[command(flatten)]
+        options: O,
+    },
+}
+
+/// The arguments of `state import`.
+#[derive(Debug, Args)]
+pub struct ImportArgs {
+    /// The file to read; - is the standard input
+    file: PathBuf,
+    /// The snapshot to write. Its folder also needs room for temporary files, about three times its size
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+    /// The number of the source chain's last block, for the genesis to record
+    #[arg(long, value_name = "NUMBER")]
+    block: Option<u64>,
+    /// The hash of that block
+    #[arg(long, value_name = "HASH", requires = "block")]
+    block_hash: Option<B256>,
+    /// Leave out this account and its storage; can be repeated
+    #[arg(long, value_name = "ADDRESS")]
+    skip: Vec<Address>,
+}
+
+/// Runs `state import`, and prints the field that names the snapshot in a Group.
+///
+/// # Errors
+///
+/// Fails if the file is unreadable, incomplete or invalid, or the snapshot cannot be written. No snapshot is left then.
+pub fn import(args: &ImportArgs, format: Format) -> anyhow::Result<bool> {
+    let folder = folder_for(&args.out)?;
+    let mut builder = Builder::new(&folder, &args.skip);
+    let mut state_root = None;
+    let read = || {
+        let mut source = open(&args.file)?;
+        match first_name(&mut source)?.as_str() {
+            "root" => state_root = Some(dump::read(&mut source, &mut builder, &folder)?),
+            "format" => lines::read(&mut source, &mut builder, &folder)?,
+            _ => alloc::read(&mut source, &mut builder)?,
+        }
+        write(builder, &args.out, &folder)
+    };
+    let (hash, summary) = read().with_context(|| args.file.display().to_string())?;
+    if let Some(root) = state_root {
+        output::line_to_stderr(&format!(
+            "The dump is complete. Compare its state root with that of the last block: {root}"
+        ));
+    }
+    output::line_to_stderr(
+        "The snapshot has no blocks, receipts or events, and none of the source chain's validators and settings.",
+    );
+    let snapshot = GenesisSnapshot {
+        hash,
+        source_block: args.block,
+        source_block_hash: args.block_hash,
+    };
+    report(&args.out, &snapshot, &[], &summary, format)
+}
+
+/// Opens a file or the standard input, without a byte order mark. The first block of it is buffered in full.
+pub(crate) fn open(file: &Path) -> io::Result<impl BufRead + use<>> {
+    let mut source: Box<dyn Read> = match file.to_str() {
+        Some("-") => Box::new(io::stdin()),
+        _ => Box::new(File::open(file)?),
+    };
+    let mut start = Vec::new();
+    source.by_ref().take(4 << 10).read_to_end(&mut start)?;
+    let start = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start).to_vec();
+    Ok(BufReader::with_capacity(1 << 16, io::Cursor::new(start).chain(source)))
+}
+
+/// Returns the name of the first member of a JSON object, which identifies the format, without consuming it.
+fn first_name(source: &mut dyn BufRead) -> io::Result<String> {
+    let name = source.fill_buf()?.split(|byte| *byte == b'"').nth(1);
+    Ok(String::from_utf8_lossy(name.unwrap_or_default()).into_owned())
+}
+
+/// Returns the folder in which the snapshot `out` is written. Fails if `out` exists, so that no work is wasted and no file is lost.
+fn folder_for(out: &Path) -> anyhow::Result<PathBuf> {
+    ensure!(
+        !out.exists(),
+        "{} exists already; remove it, or choose another file",
+        out.display()
+    );
+    let folder = out
+        .parent()
+        .filter(|it| !it.as_os_str().is_empty())
+        .unwrap_or_else(|| Path::new("."));
+    tempfile::tempfile_in(folder).with_context(|| format!("write in {}", folder.display()))?;
+    Ok(folder.to_owned())
+}
+
+/// Writes the snapshot, and returns its hash. The file gets its name only when it is complete.
+fn write(builder: Builder, out: &Path, folder: &Path) -> anyhow::Result<(B256, Summary)> {
+    let failed = || format!("write {}", out.display());
+    let file = tempfile::NamedTempFile::new_in(folder).with_context(failed)?;
+    let mut writer = Writer::new(BufWriter::new(file.as_file())).with_context(failed)?;
+    let summary = builder.finish(|entry| Ok(writer.push(&entry)?))?;
+    let hash = writer.finish().with_context(failed)?;
+    file.as_file().sync_all().with_context(failed)?;
+    file.persist_noclobber(out).with_context(failed)?;
+    Ok((hash, summary))
+}
+
+/// Prints the fields for the new Group's `spec.genesis`, and on standard error the warnings and a summary. `options` are further
+/// fields that the snapshot's contracts need, each with its value in YAML.
+fn report(
+    out: &Path,
+    snapshot: &GenesisSnapshot,
+    options: &[(&str, &str)],
+    summary: &Summary,
+    format: Format,
+) -> anyhow::Result<bool> {
+    for warning in &summary.warnings {
+        output::line_to_stderr(&format!("warning: {warning}"));
+    }
+    if summary.largest_bytes > LARGE_BYTES {
+        let bytes = summary.largest_bytes + (8 << 10);
+        output::line_to_stderr(&format!(
+            "warning: for its largest contract or row, the Group needs a blockBytes of at least {bytes} and a gasLimit of at least {}",
+            40 * bytes
+        ));
+    }
+    output::line_to_stderr(&format!(
+        "Wrote {}, with {} accounts, {} slots and {} pages of table rows. Add this to spec.genesis of the new Group:",
+        out.display(),
+        summary.accounts,
+        summary.slots,
+        summary.pages_of_rows
+    ));
+    if format == Format::Json {
+        let options: serde_json::Map<_, _> = options
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), serde_yaml::from_str(value).unwrap_or_default()))
+            .collect();
+        output::json(&json!({"snapshot": snapshot, "options": options, "summary": summary}))?;
+        return Ok(true);
+    }
+    let mut text = format!("    snapshot:\n      hash: \"{}\"\n", snapshot.hash);
+    text.extend(
+        snapshot
+            .source_block
+            .map(|block| format!("      sourceBlock: {block}\n")),
+    );
+    text.extend(
+        snapshot
+            .source_block_hash
+            .map(|hash| format!("      sourceBlockHash: \"{hash}\"\n")),
+    );
+    for (name, value) in options {
+        let _ = writeln!(text, "    {name}: {value}");
+    }
+    output::text(&text)?;
+    Ok(true)
+}

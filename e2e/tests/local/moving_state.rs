@@ -1,0 +1,245 @@
+//! docs/operations/moving-state.md, with the state of a real geth and of a Raft group.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use alloy_primitives::{Address, B256, Bytes, U256, hex};
+use alloy_sol_types::SolValue;
+use althing_e2e::{Account, BackupPlan, Consortium, Manifests, Page, Rpc, cache, run, table, token, until, until_some};
+use serde_json::{Value, json};
+use tokio::process::{Child, Command};
+
+use crate::java::TwoAgencies;
+use crate::room;
+
+const BOUND: Duration = Duration::from_secs(300);
+const HOLDERS: u64 = 100_000;
+/// The number of holders that one transaction pays, or one call reads.
+const BATCH: u64 = 500;
+/// For the input `(token, first, end)`, gives each address from `first` up to `end` one more token than its last two bytes say.
+const PAYER: &[u8] = &hex!(
+    "63a9059cbb5f52 602035 5b 80602052 8061ffff16600101604052 5f5f6044601c5f5f355af150 600101 8060403511600a57 00"
+);
+/// For the same input, returns the balance of each address.
+const READER: &[u8] = &hex!(
+    "6370a082315f52 602035 5b 80602052 6020 816020359003602002604001 6024601c5f355afa50 600101 8060403511600a57 604059036040f3"
+);
+
+fn page(section: &str) -> Page {
+    Page::read("operations/moving-state.md")
+        .unwrap()
+        .section(section)
+        .unwrap()
+}
+
+/// Runs a command line that begins with `althing` in the consortium's scratch folder, and returns its standard output.
+async fn althing(consortium: &Consortium, line: &str) -> anyhow::Result<String> {
+    let mut command = consortium.althing()?;
+    command.args(line.split_whitespace().skip(1));
+    run(command.current_dir(consortium.scratch()), BOUND).await
+}
+
+/// Declares the page's Group under this name and number, with `fields` in the place of its snapshot.
+async fn declare(consortium: &Consortium, name: &str, id: u32, fields: &str) {
+    let manifest = page("## Declare the new Group").blocks("yaml").unwrap().concat();
+    let manifest = manifest
+        .replace("successor", name)
+        .replace("groupId: 3", &format!("groupId: {id}"));
+    let (start, _) = manifest.split_once("    snapshot:").unwrap();
+    std::fs::write(
+        consortium.manifests().join(format!("{name}.yaml")),
+        [start, fields].concat(),
+    )
+    .unwrap();
+    consortium.up().await.unwrap();
+}
+
+/// A geth that seals a block for each transaction, and signs for one account.
+struct Geth {
+    process: Child,
+    rpc: Rpc,
+    account: Address,
+}
+
+impl Geth {
+    fn command(folder: &Path) -> Command {
+        let mut command = Command::new(cache().unwrap().join("bin/geth-1.17.10/geth"));
+        command.current_dir(folder).args(["--datadir", "data"]);
+        command
+    }
+
+    async fn start(folder: &Path) -> Self {
+        let log = folder.join("geth.log");
+        let options =
+            "--dev --dev.gaslimit 100000000 --cache.preimages --ipcdisable --http --http.port 0 --authrpc.port 0";
+        let mut command = Self::command(folder);
+        command.args(options.split(' ')).stdin(Stdio::null()).kill_on_drop(true);
+        let process = command.stderr(std::fs::File::create(&log).unwrap()).spawn().unwrap();
+        let endpoint = || async {
+            let text = std::fs::read_to_string(&log).ok()?;
+            let line = text
+                .lines()
+                .find(|it| it.contains("HTTP server started") && it.contains("auth=false"))?;
+            Some(line.split_once("endpoint=")?.1.split(' ').next()?.to_owned())
+        };
+        let endpoint = until_some("geth to listen", BOUND, endpoint).await.unwrap();
+        let rpc = Rpc::new(format!("http://{endpoint}")).unwrap();
+        let [account] = rpc.call("eth_accounts", json!([])).await.unwrap();
+        Self { process, rpc, account }
+    }
+
+    /// Executes a transaction, and returns the contract that it has created, if any.
+    async fn send(&self, to: Option<Address>, input: impl Into<Bytes>) -> Option<Address> {
+        let request = json!([{"from": self.account, "to": to, "input": input.into(), "gas": "0xffffff"}]);
+        let hash: B256 = self.rpc.call("eth_sendTransaction", request).await.unwrap();
+        let receipt = self.rpc.mined(hash, BOUND).await.unwrap();
+        assert_eq!(receipt.status, "0x1");
+        receipt.contract_address
+    }
+
+    async fn deploy(&self, code: &[u8]) -> Address {
+        let creation = [&[0x60, code.len() as u8][..], &hex!("8060095f395ff3"), code].concat();
+        self.send(None, creation).await.unwrap()
+    }
+
+    async fn stop(mut self) {
+        let id = rustix::process::Pid::from_raw(self.process.id().unwrap().cast_signed()).unwrap();
+        rustix::process::kill_process(id, rustix::process::Signal::INT).unwrap();
+        self.process.wait().await.unwrap();
+    }
+}
+
+/// Returns the input of [`PAYER`] and [`READER`] for `count` addresses from `first` on.
+fn range(token: Address, first: Address, count: u64) -> Bytes {
+    let first = U256::from_be_slice(first.as_slice());
+    (token, first, first + U256::from(count)).abi_encode().into()
+}
+
+/// Returns what [`READER`] answers to each input.
+async fn balances(rpc: &Rpc, reader: Address, inputs: &[Bytes]) -> Vec<U256> {
+    let mut balances = Vec::new();
+    for input in inputs {
+        let request = json!([{"to": reader, "input": input}, "latest"]);
+        let output: Bytes = rpc.call("eth_call", request).await.unwrap();
+        balances.extend(output.chunks(32).map(U256::from_be_slice));
+    }
+    balances
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn token_of_geth_with_100_000_holders_continues_in_a_group_of_four() {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
+    let folder = consortium.scratch();
+    let geth = Geth::start(folder).await;
+    let payer = geth.deploy(PAYER).await;
+    let reader = geth.deploy(READER).await;
+    let creation = token::creation(payer, "TRD", U256::from(u64::MAX)).unwrap();
+    let token = geth.send(None, creation).await.unwrap();
+    let holder = Account::of("a holder", 0).unwrap().address();
+    let first_of = |batch: u64| Address::left_padding_from(&((1 << 60) + batch * BATCH).to_be_bytes());
+    let mut inputs: Vec<_> = (0..HOLDERS / BATCH)
+        .map(|batch| range(token, first_of(batch), BATCH))
+        .collect();
+    inputs.push(range(token, holder, 1));
+    for input in &inputs {
+        geth.send(Some(payer), input.clone()).await;
+    }
+    let expected = balances(&geth.rpc, reader, &inputs).await;
+    assert_eq!(expected.iter().filter(|it| !it.is_zero()).count() as u64, HOLDERS + 1);
+    let block = geth.rpc.height().await.unwrap();
+    let block_hash = geth.rpc.block_hash(block).await.unwrap().unwrap();
+    geth.stop().await;
+
+    let dump = run(Geth::command(folder).args(["dump", &block.to_string()]), BOUND).await;
+    std::fs::write(folder.join("dump.json"), dump.unwrap()).unwrap();
+    let commands = page("## Make a snapshot of another chain")
+        .blocks("text")
+        .unwrap()
+        .concat();
+    let import = commands.lines().last().unwrap().replace("1200", &block.to_string());
+    let fields = althing(&consortium, &import.replace("0x…", &block_hash.to_string())).await;
+    declare(&consortium, "successor", 3, &fields.unwrap()).await;
+    let load = page("## Load the snapshot").commands().unwrap();
+    althing(&consortium, &load).await.unwrap();
+
+    let members = consortium.members().unwrap();
+    consortium.ledgers_are_equal(3, &members, BOUND).await.unwrap();
+    let rpc = members[3].rpc(3).unwrap();
+    assert!(balances(&rpc, reader, &inputs).await == expected);
+    let account = consortium.account("a holder", &rpc).await.unwrap();
+    let (raw, hash) = token::transfer(&account, 0, token, first_of(0), 1);
+    rpc.send_raw(&raw).await.unwrap();
+    assert_eq!(rpc.mined(hash, BOUND).await.unwrap().status, "0x1");
+    let after = balances(&rpc, reader, &[range(token, first_of(0), 1)]).await;
+    assert_eq!(after, [expected[0] + U256::ONE]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn raft_group_with_tables_continues_as_a_pbft_group() {
+    let _room = room::enter().await;
+    let backups = tempfile::tempdir().unwrap();
+    let mut manifests = Manifests::uniform(4, 1);
+    manifests.groups[0].consensus = "type: Raft";
+    manifests.backups.insert(2, BackupPlan::to_folder(backups.path()));
+    let TwoAgencies { consortium, nodes, .. } =
+        &TwoAgencies::start(&manifests.render().replace("group-1", "main")).await;
+    let old = nodes[0].rpc(1).unwrap();
+    let account = consortium.account("a shop", &old).await.unwrap();
+    table::create(&account, &old).await.unwrap();
+    for name in ["tea", "rice"] {
+        table::add(&account, &old, name).await.unwrap();
+    }
+
+    let export = page("## Make a snapshot of a group").commands().unwrap();
+    let fields = althing(consortium, &export).await.unwrap();
+    let snapshot = serde_yaml::from_str::<Value>(&fields).unwrap()["snapshot"].take();
+    // The other agency exports the same block after the group has gone on.
+    table::add(&account, &old, "too late").await.unwrap();
+    consortium.ledgers_are_equal(1, nodes, BOUND).await.unwrap();
+    let again = format!("{export} --node node-1 --block {}", snapshot["sourceBlock"]).replace("main.", "other.");
+    assert_eq!(althing(consortium, &again).await.unwrap(), fields);
+    althing(consortium, &export.replace("main.", "late.")).await.unwrap();
+
+    declare(consortium, "successor", 3, &fields).await;
+    let new = nodes[1].rpc(3).unwrap();
+    let account = consortium.account("a shop", &new).await.unwrap();
+    let refusals = [
+        table::names(&new).await.unwrap_err().to_string(),
+        new.send_raw(&account.nothing(0).0).await.unwrap_err().to_string(),
+        format!("{:#}", althing(consortium, "althing doctor").await.unwrap_err()),
+    ];
+    for refusal in refusals {
+        assert!(refusal.contains("state load"), "{refusal}");
+    }
+    let load = page("## Load the snapshot").commands().unwrap();
+    let other_file = althing(consortium, &load.replace("main.", "late.")).await.unwrap_err();
+    assert!(
+        other_file.to_string().contains("use the file with that hash"),
+        "{other_file}"
+    );
+    // This node gets the state from the blocks of the others.
+    nodes[3].stop().await.unwrap();
+    for _ in 0..2 {
+        althing(consortium, &load).await.unwrap();
+    }
+
+    // A node finds the snapshot of a further group, with a trie, in its backup target.
+    let object = backups
+        .path()
+        .join("snapshots")
+        .join(snapshot["hash"].as_str().unwrap());
+    std::fs::create_dir_all(object.parent().unwrap()).unwrap();
+    std::fs::copy(consortium.scratch().join("main.snapshot"), object).unwrap();
+    declare(consortium, "with-trie", 4, &format!("    state: MPT\n{fields}")).await;
+    for id in [3, 4] {
+        let rpc = nodes[3].rpc(id).unwrap();
+        let is_loaded = || async { table::names(&rpc).await.is_ok() };
+        until("the snapshot to be loaded", BOUND, is_loaded).await.unwrap();
+        let account = consortium.account("a shop", &rpc).await.unwrap();
+        table::add(&account, &rpc, "salt").await.unwrap();
+        assert_eq!(table::names(&rpc).await.unwrap(), ["tea", "rice", "salt"]);
+        consortium.ledgers_are_equal(id, nodes, BOUND).await.unwrap();
+    }
+}

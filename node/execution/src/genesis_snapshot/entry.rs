@@ -1,0 +1,227 @@
+//! The entries of a genesis snapshot, their encoding, and the rule for which are allowed.
+
+use alloy_rlp::{RlpDecodable, RlpEncodable};
+use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
+use althing_types::genesis::{AccountFault, check_address, check_nonce};
+use althing_types::{Address, Bytes, U256};
+
+use crate::system::WRITERS_MAX;
+use crate::tables::page::Page;
+use crate::tables::stored_name;
+
+/// The maximum size of an encoded entry in bytes. A transaction of that size stays below every group's limit on work.
+pub const ENTRY_BYTES_MAX: usize = 1 << 20;
+
+/// The system contracts whose slots a snapshot copies unchanged. The others have the committee, the members and the
+/// permissions, which only the genesis and votes may set.
+pub(super) const COPIED_CONTRACTS: [Address; 5] = [TABLE_FACTORY, CNS, LIFE_CYCLE, PARALLEL_CONFIG, DAG_TRANSFER];
+
+/// One part of a state. The entries of a snapshot give the same state in any order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Entry {
+    Account {
+        address: Address,
+        nonce: u64,
+        /// The balance in wei.
+        balance: U256,
+        code: Bytes,
+    },
+    Slot {
+        address: Address,
+        slot: U256,
+        value: U256,
+    },
+    /// A stored page of a table's rows, which names its table, key and place.
+    Page(Bytes),
+    /// The accounts that may write to a contract.
+    ContractWriters {
+        contract: Address,
+        accounts: Vec<Address>,
+    },
+    /// The accounts that may write to a user's table, which is named without the prefix `u_`.
+    TableWriters {
+        table: String,
+        accounts: Vec<Address>,
+    },
+}
+
+/// The reason why a snapshot cannot have an entry.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum EntryError {
+    #[error("account {0:#x}: {1}")]
+    Account(Address, AccountFault),
+    #[error("a list of writers needs 1 to {WRITERS_MAX} different accounts")]
+    Writers,
+    #[error("{0} takes more than {ENTRY_BYTES_MAX} bytes; make it smaller")]
+    TooLarge(String),
+    #[error("an entry is malformed")]
+    Malformed,
+}
+
+/// The encoded form of every kind of entry.
+#[derive(Default, RlpEncodable, RlpDecodable)]
+struct Record {
+    kind: u8,
+    addresses: Vec<Address>,
+    numbers: Vec<U256>,
+    bytes: Bytes,
+}
+
+impl Entry {
+    /// Encodes the entry as an RLP list.
+    pub fn encode(&self) -> Vec<u8> {
+        let (kind, addresses, numbers, bytes) = match self.clone() {
+            Self::Account {
+                address,
+                nonce,
+                balance,
+                code,
+            } => (0, vec![address], vec![U256::from(nonce), balance], code),
+            Self::Slot { address, slot, value } => (1, vec![address], vec![slot, value], Bytes::new()),
+            Self::Page(page) => (2, vec![], vec![], page),
+            Self::ContractWriters { contract, accounts } => {
+                (3, [vec![contract], accounts].concat(), vec![], Bytes::new())
+            }
+            Self::TableWriters { table, accounts } => (4, accounts, vec![], table.into_bytes().into()),
+        };
+        alloy_rlp::encode(Record {
+            kind,
+            addresses,
+            numbers,
+            bytes,
+        })
+    }
+
+    /// Decodes the entry at the start of `encoded`, and advances that.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the entry is malformed, or [`Self::check`] refuses it.
+    pub fn decode(encoded: &mut &[u8]) -> Result<Self, EntryError> {
+        let record: Record = alloy_rlp::Decodable::decode(encoded).map_err(|_| EntryError::Malformed)?;
+        let entry = match (record.kind, record.addresses.as_slice(), record.numbers.as_slice()) {
+            (0, &[address], &[nonce, balance]) => Self::Account {
+                address,
+                nonce: nonce.saturating_to(),
+                balance,
+                code: record.bytes,
+            },
+            (1, &[address], &[slot, value]) => Self::Slot { address, slot, value },
+            (2, [], []) => Self::Page(record.bytes),
+            (3, [contract, accounts @ ..], []) => Self::ContractWriters {
+                contract: *contract,
+                accounts: accounts.to_vec(),
+            },
+            (4, accounts, []) => Self::TableWriters {
+                table: String::from_utf8(record.bytes.into()).map_err(|_| EntryError::Malformed)?,
+                accounts: accounts.to_vec(),
+            },
+            _ => return Err(EntryError::Malformed),
+        };
+        entry.check()?;
+        Ok(entry)
+    }
+
+    /// Checks that a snapshot may have this entry. No allowed entry changes who governs the group or who may use it.
+    pub fn check(&self) -> Result<(), EntryError> {
+        let check_size = |bytes: &[u8]| {
+            // The rest of an entry takes less than this.
+            let fits = bytes.len() + 128 <= ENTRY_BYTES_MAX;
+            fits.then_some(()).ok_or_else(|| EntryError::TooLarge(self.to_string()))
+        };
+        match self {
+            Self::Account {
+                address,
+                nonce,
+                balance,
+                code,
+            } => {
+                let has_more = *nonce != 0 || !code.is_empty();
+                let is_empty = !has_more && balance.is_zero();
+                let checked = check_address(address, has_more).and_then(|()| check_nonce(*nonce));
+                let checked = checked.and(if is_empty { Err(AccountFault::Empty) } else { Ok(()) });
+                checked.map_err(|fault| EntryError::Account(*address, fault))?;
+                check_size(code)
+            }
+            Self::Slot { address, .. } if COPIED_CONTRACTS.contains(address) => Ok(()),
+            Self::Slot { address, .. } => {
+                check_address(address, true).map_err(|fault| EntryError::Account(*address, fault))
+            }
+            Self::Page(stored) => {
+                Page::decode(stored).ok_or(EntryError::Malformed)?;
+                check_size(stored)
+            }
+            Self::ContractWriters { contract, accounts } => {
+                check_address(contract, true).map_err(|fault| EntryError::Account(*contract, fault))?;
+                check_writers(accounts)
+            }
+            Self::TableWriters { table, accounts } => {
+                stored_name(table.as_bytes()).map_err(|_| EntryError::Malformed)?;
+                check_writers(accounts)
+            }
+        }
+    }
+
+    /// Returns the key by which a snapshot's entries are sorted. Two entries have the same key if they set the same thing, no key
+    /// is a prefix of another, and an account comes before its slots and writers.
+    pub fn key(&self) -> Vec<u8> {
+        let key = |address: &Address, kind: u8, rest: &[u8]| [address.as_slice(), &[kind], rest].concat();
+        match self {
+            Self::Account { address, .. } => key(address, 0, &[]),
+            Self::Slot { address, slot, .. } => key(address, 1, &slot.to_be_bytes::<32>()),
+            Self::Page(stored) => key(&CRUD, 1, &page_slot(stored).to_be_bytes::<32>()),
+            Self::ContractWriters { contract, .. } => key(contract, 2, &[]),
+            Self::TableWriters { table, .. } => key(&PERMISSION, 2, &[table.as_bytes(), &[0]].concat()),
+        }
+    }
+
+    /// Returns the account that must also be in the snapshot, for its slots and its writers.
+    pub fn required_account(&self) -> Option<Address> {
+        match self {
+            Self::Slot { address, .. } if !COPIED_CONTRACTS.contains(address) => Some(*address),
+            Self::ContractWriters { contract, .. } => Some(*contract),
+            _ => None,
+        }
+    }
+
+    /// Returns how many accounts and slots the entry writes.
+    pub(super) const fn writes(&self) -> usize {
+        match self {
+            Self::Account { .. } | Self::Slot { .. } | Self::Page(_) => 1,
+            Self::ContractWriters { accounts, .. } | Self::TableWriters { accounts, .. } => 2 * accounts.len() + 2,
+        }
+    }
+}
+
+impl std::fmt::Display for Entry {
+    /// Names what the entry sets, without its value.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Account { address, .. } => write!(f, "account {address:#x}"),
+            Self::Slot { address, slot, .. } => write!(f, "slot {slot:#x} of account {address:#x}"),
+            Self::Page(stored) => {
+                let (table, key) = Page::decode(stored).map(|it| (it.table, it.key)).unwrap_or_default();
+                write!(
+                    f,
+                    "a row of the table {} under the key \"{}\"",
+                    table.escape_ascii(),
+                    key.escape_ascii()
+                )
+            }
+            Self::ContractWriters { contract, .. } => write!(f, "the list of writers of {contract:#x}"),
+            Self::TableWriters { table, .. } => write!(f, "the list of writers of the table {}", table.escape_debug()),
+        }
+    }
+}
+
+/// Returns the slot of 0x1002 that holds a stored page, or 0 if the page is malformed.
+pub(super) fn page_slot(stored: &[u8]) -> U256 {
+    let slot = |page: Page<'_>| crate::system::Rows::new(page.table, page.key).slot(page.first);
+    Page::decode(stored).map(slot).unwrap_or_default()
+}
+
+fn check_writers(accounts: &[Address]) -> Result<(), EntryError> {
+    let different: std::collections::BTreeSet<_> = accounts.iter().collect();
+    let is_valid = different.len() == accounts.len() && (1..=WRITERS_MAX).contains(&(accounts.len() as u64));
+    is_valid.then_some(()).ok_or(EntryError::Writers)
+}

@@ -1,0 +1,237 @@
+//! Loading a genesis snapshot: which transactions are valid meanwhile, and which state results.
+
+use alloy_primitives::hex;
+use althing_execution::genesis_snapshot::{
+    Entry, FileError, LOADER, Progress, Reader, Writer, export_account, export_slot, missing_chunks, run_constructor,
+};
+use althing_execution::memory::MemoryState;
+use althing_execution::{
+    CONSENSUS, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes, status,
+};
+use althing_types::genesis::GenesisSnapshot;
+use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, RecoveredTransaction, StateReader, U256};
+use proptest::prelude::*;
+
+use super::fisco::{request, with_sender};
+use super::genesis::genesis;
+use super::support::*;
+
+/// Returns the entries that describe `state`, in the order of a snapshot.
+pub(crate) fn export(state: &MemoryState) -> Vec<Entry> {
+    let accounts = state.accounts().iter();
+    let accounts = accounts.flat_map(|(address, account)| export_account(state, *address, account).unwrap());
+    let slots = state.all_slots().iter();
+    let slots = slots.flat_map(|((address, slot), value)| export_slot(state, *address, *slot, *value).unwrap());
+    let mut entries: Vec<_> = accounts.chain(slots).collect();
+    entries.sort_by_cached_key(Entry::key);
+    entries
+}
+
+/// A group whose genesis names a snapshot, with the file of that snapshot.
+pub(crate) struct Loading {
+    rules: Rules,
+    pub(crate) state: MemoryState,
+    file: Vec<u8>,
+    hash: B256,
+}
+
+impl Loading {
+    pub(crate) fn of(entries: &[Entry]) -> Self {
+        let mut file = Vec::new();
+        let mut writer = Writer::new(&mut file).unwrap();
+        for entry in entries {
+            writer.push(entry).unwrap();
+        }
+        let hash = writer.finish().unwrap();
+        let genesis = Genesis {
+            snapshot: Some(GenesisSnapshot {
+                hash,
+                source_block: None,
+                source_block_hash: None,
+            }),
+            ..genesis(&[])
+        };
+        Self {
+            rules: Rules::of_genesis(&genesis, suite()).unwrap(),
+            state: MemoryState::new(&genesis_changes(&genesis, B256::ZERO)),
+            file,
+            hash,
+        }
+    }
+
+    /// Returns the input of the transaction of each chunk.
+    fn calls(&self) -> Vec<Bytes> {
+        let reader = Reader::open(&self.file[..], self.hash).unwrap();
+        (0..reader.count()).map(|index| reader.call(index).unwrap()).collect()
+    }
+
+    /// Executes and applies a block, or returns why it is invalid.
+    fn block(&mut self, transactions: &[RecoveredTransaction]) -> Result<(), InvalidReason> {
+        match execute_block(&self.rules, &self.state, &NONE_USED, &context(1), transactions, &NEVER) {
+            Ok(executed) => {
+                assert!(executed.receipts.iter().all(|receipt| receipt.status == status::OK));
+                self.state.apply(&executed.changes);
+                Ok(())
+            }
+            Err(ExecutionError::InvalidTransaction { reason, .. }) => Err(reason),
+            Err(other) => panic!("{other}"),
+        }
+    }
+
+    /// Loads all chunks, and returns the state.
+    pub(crate) fn finish(mut self) -> MemoryState {
+        for call in self.calls() {
+            self.block(&[chunk(1, &call)]).unwrap();
+        }
+        assert!(Progress::of(&self.state).unwrap().is_complete());
+        self.state
+    }
+}
+
+fn chunk(random_id: u64, call: &[u8]) -> RecoveredTransaction {
+    let request = FiscoRequest {
+        input: Bytes::copy_from_slice(call),
+        ..request(random_id, Some(LOADER))
+    };
+    with_sender(request, sender(1))
+}
+
+/// Returns a snapshot of three chunks. The slots of one contract are in all of them, and the sender of the chunks has coins.
+fn entries() -> Vec<Entry> {
+    let account = |address, nonce, balance: u64, code| Entry::Account {
+        address,
+        nonce,
+        balance: U256::from(balance),
+        code: Bytes::from_static(code),
+    };
+    let slot = |number: u64| Entry::Slot {
+        address: place(1),
+        slot: U256::from(number),
+        value: U256::from(number + 1),
+    };
+    let mut entries = vec![account(place(1), 0, 0, READ), account(sender(1), 7, 500, &[])];
+    entries.extend((0..1_500).map(slot));
+    entries.sort_by_key(Entry::key);
+    entries
+}
+
+fn transfer() -> RecoveredTransaction {
+    Tx::call(sender(1), 7, sender(2), vec![]).value(5).make()
+}
+
+#[test]
+fn chunks_give_the_same_state_in_any_order_and_any_division_into_blocks() {
+    let expected = Loading::of(&entries()).finish();
+    assert_eq!(export(&expected), entries());
+    for blocks in [
+        vec![vec![2, 1, 0]],
+        vec![vec![1], vec![0, 2]],
+        vec![vec![2], vec![1], vec![0]],
+    ] {
+        let mut group = Loading::of(&entries());
+        let calls = group.calls();
+        assert_eq!(calls.len(), 3);
+        for block in blocks {
+            let transactions: Vec<_> = block.iter().map(|index| chunk(*index as u64, &calls[*index])).collect();
+            group.block(&transactions).unwrap();
+        }
+        assert_eq!(group.state, expected);
+    }
+}
+
+#[test]
+fn users_wait_until_the_block_after_the_last_chunk() {
+    let mut group = Loading::of(&entries());
+    let calls = group.calls();
+    let waits = |loaded, count| Err(InvalidReason::Loading(Progress { loaded, count }));
+    assert_eq!(group.block(&[transfer()]), waits(0, 0));
+    group.block(&[chunk(0, &calls[0]), chunk(2, &calls[2])]).unwrap();
+    assert_eq!(missing_chunks(&group.state, 0..3, 3).unwrap(), [1]);
+    for to in [None, Some(place(1)), Some(CONSENSUS), Some(PERMISSION)] {
+        assert_eq!(group.block(&[with_sender(request(9, to), sender(1))]), waits(2, 3));
+    }
+    // This one would change its sender's nonce, which a later chunk may set.
+    let in_ethereums_format = Tx::call(sender(3), 0, LOADER, calls[1].to_vec()).gas(GAS).make();
+    assert_eq!(group.block(&[in_ethereums_format]), waits(2, 3));
+    assert_eq!(group.block(&[chunk(1, &calls[1]), transfer()]), waits(2, 3));
+    group.block(&[chunk(1, &calls[1])]).unwrap();
+    group.block(&[transfer()]).unwrap();
+}
+
+#[test]
+fn no_chunk_is_loaded_twice() {
+    let mut group = Loading::of(&entries());
+    let calls = group.calls();
+    let twice = [chunk(1, &calls[0]), chunk(2, &calls[0])];
+    assert_eq!(group.block(&twice), Err(InvalidReason::ChunkLoaded));
+    group.block(&twice[..1]).unwrap();
+    assert_eq!(group.block(&twice[1..]), Err(InvalidReason::ChunkLoaded));
+    group.block(&[chunk(3, &calls[1]), chunk(4, &calls[2])]).unwrap();
+    // Otherwise the sender would get its coins back.
+    group.block(&[transfer()]).unwrap();
+    for call in calls {
+        assert_eq!(group.block(&[chunk(5, &call)]), Err(InvalidReason::ChunkLoaded));
+    }
+}
+
+#[test]
+fn snapshot_cannot_set_who_governs() {
+    for address in [GOVERNANCE, CONSENSUS, PERMISSION, LOADER] {
+        let slot = Entry::Slot {
+            address,
+            slot: U256::ZERO,
+            value: U256::ONE,
+        };
+        let account = Entry::Account {
+            address,
+            nonce: 1,
+            balance: U256::ZERO,
+            code: Bytes::from_static(STORE),
+        };
+        for entry in [slot, account] {
+            let mut group = Loading::of(&[entry]);
+            let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
+            assert!(refusal.contains("chunk 0 of the snapshot is invalid"), "{refusal}");
+        }
+    }
+}
+
+#[test]
+fn file_that_is_cut_changed_or_of_another_snapshot_is_refused() {
+    let Loading { mut file, hash, .. } = Loading::of(&entries());
+    let error = |file: &[u8], hash| Reader::open(file, hash).map(drop).unwrap_err();
+    assert!(matches!(error(&file, B256::ZERO), FileError::OtherHash { found, .. } if found == hash));
+    assert!(matches!(error(&file[..file.len() - 1], hash), FileError::Truncated));
+    assert!(matches!(error(&file[..30], hash), FileError::Truncated));
+    assert!(matches!(error(b"{}", hash), FileError::OtherFormat));
+    file[100] ^= 1;
+    let reader = Reader::open(&file[..], hash).unwrap();
+    assert!(matches!(reader.call(0), Err(FileError::Damaged(0))));
+    assert!(reader.call(1).is_ok());
+}
+
+#[test]
+fn constructor_creates_its_contract_at_the_given_address() {
+    let state = MemoryState::default();
+    // Stores its own address in slot 0.
+    let code = [&hex!("305f55")[..], &hex!("60015f5360015ff3")].concat();
+    let changes = run_constructor(&state, place(1), code.into(), 1, 0).unwrap();
+    assert_eq!(Vec::from_iter(changes.accounts.keys()), [&place(1)]);
+    let state = MemoryState::new(&changes);
+    let stored = state.storage(&place(1), &U256::ZERO).unwrap();
+    assert_eq!(Address::from_word(stored.into()), place(1));
+    assert!(run_constructor(&state, place(2), REVERTER.into(), 1, 0).is_err());
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+
+    #[test]
+    fn changed_chunk_is_invalid(near_the_proof: bool, at: prop::sample::Index, bit in 0..8_u8) {
+        let mut group = Loading::of(&entries());
+        let mut call = group.calls()[1].to_vec();
+        let at = at.index(if near_the_proof { 80 } else { call.len() });
+        call[at] ^= 1 << bit;
+        prop_assert!(matches!(group.block(&[chunk(1, &call)]), Err(InvalidReason::Other(_))));
+    }
+}

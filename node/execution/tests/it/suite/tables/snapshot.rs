@@ -1,0 +1,88 @@
+//! Tables, names and managers in a genesis snapshot.
+
+use althing_execution::genesis_snapshot::{self as snapshot, KeyRows, TableSchema};
+use althing_execution::{LIFE_CYCLE, PERMISSION};
+
+use super::super::genesis_snapshot::{Loading, export};
+use super::super::lifecycle::freeze;
+use super::super::permission::{grant_write, insert as grant};
+use super::*;
+
+/// Returns the entries of the table `t` with these values of `a` under the key `k`.
+fn table_with(creator: Option<Address>, values: impl IntoIterator<Item = String>) -> Vec<snapshot::Entry> {
+    let (schema, mut entries) = TableSchema::new("t", "id", "a,b", creator).unwrap();
+    let mut rows = schema.rows(b"k");
+    for value in values {
+        let fields = [(Bytes::from_static(b"a"), value.into_bytes().into())].into();
+        entries.extend(rows.push(&schema.row(b"k", fields).unwrap()));
+    }
+    entries.extend(rows.finish());
+    entries
+}
+
+#[test]
+fn exported_state_continues_with_its_rows_names_and_rights() {
+    let mut tables = Tables::new();
+    let values: Vec<_> = (0..400).map(|n| format!("{n:020}")).collect();
+    tables.fill("k", &values);
+    assert_eq!(tables.code(&[remove("k", r#"{"limit":{"limit":"50,200"}}"#)]), 200);
+    let address = format!("{:#x}", place(1));
+    assert_eq!(tables.code(&[register("Shop", "1", &address, "[]")]), 1);
+    tables.chain.agree(PERMISSION, &grant("t", &sender(7).to_string()));
+    let [frozen, restricted] = [STORE; 2].map(|code| tables.chain.deploy(sender(7), code));
+    tables.chain.code(7, LIFE_CYCLE, freeze(frozen));
+    tables.chain.code(7, PERMISSION, grant_write(restricted, sender(7)));
+
+    let entries = export(&tables.chain.state);
+    tables.chain.state = Loading::of(&entries).finish();
+    assert_eq!(export(&tables.chain.state), entries);
+    assert_eq!(tables.column("k", "{}"), [&values[..50], &values[250..]].concat());
+    assert_eq!(tables.code(&[register("Shop", "1", &address, "[]")]), -51_200);
+    assert_eq!(tables.code(&[insert("k", "{}")]), -50_000);
+    assert_eq!(tables.run(&[(frozen, words(&[1, 2]))]).0, status::CONTRACT_FROZEN);
+    assert_eq!(tables.run(&[(restricted, words(&[1, 2]))]).0, status::PERMISSION_DENIED);
+    tables.signer = sender(7);
+    assert_eq!(tables.code(&[insert("k", "{}")]), 1);
+    assert_eq!(tables.run(&[(restricted, words(&[1, 2]))]).0, status::OK);
+    assert_eq!(tables.code(&[(LIFE_CYCLE, freeze(restricted))]), 1);
+}
+
+#[test]
+fn imported_records_are_what_the_system_contracts_store() {
+    let values: Vec<_> = (0..300)
+        .map(|n| "v".repeat(n * n % 97 + n % 100 / 99 * 3_000))
+        .collect();
+    let mut tables = Tables::new();
+    tables.fill("k", &values);
+    let mut imported = table_with(Some(tables.script), values);
+    let mut versions = KeyRows::of_name("Shop");
+    for version in ["2", "1"] {
+        tables.code(&[register("Shop", version, &format!("{:#x}", place(1)), "[]")]);
+        imported.extend(versions.push_version(&snapshot::name_version("Shop", version, place(1), "[]").unwrap()));
+    }
+    imported.extend(versions.finish());
+    imported.extend(snapshot::managers(tables.script, &[tables.signer]).unwrap());
+    imported.sort_by_key(snapshot::Entry::key);
+    let mut stored = export(&tables.chain.state);
+    stored.retain(|entry| !matches!(entry, snapshot::Entry::Account { .. }));
+    assert_eq!(imported, stored);
+}
+
+#[test]
+fn update_by_condition_works_among_50_000_rows_of_one_key() {
+    let mut tables = Tables::new();
+    tables.chain.state = Loading::of(&table_with(None, (0..50_000).map(|n| format!("item {n}")))).finish();
+    let (to, input) = update("k", r#"{"b":"sold"}"#, r#"{"a":{"eq":"item 49998"}}"#);
+    let transaction = Tx::call(sender(7), 0, to, input).gas(GAS).make();
+    let executed = execute(&tables.chain.state, &[transaction]).unwrap();
+    assert_eq!(executed.receipts[0].output[..], word(1));
+    tables.chain.state.apply(&executed.changes);
+    let sold = tables.call(select("k", r#"{"b":{"eq":"sold"}}"#), &StateOverrides::default());
+    let Ok(CallOutcome::Success { output, .. }) = sold else {
+        panic!("{sold:?}")
+    };
+    assert_eq!(
+        String::abi_decode(&output).unwrap(),
+        r#"[{"a":"item 49998","b":"sold","id":"k"}]"#
+    );
+}
