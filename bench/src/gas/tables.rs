@@ -197,6 +197,7 @@ pub(super) fn cases() -> Vec<Case> {
     let set_int = step(handle(2), Entry::set_0Call::new(("a".into(), I256::MIN)));
     let select_rows = |key: &str| step(handle(1), Table::selectCall::new((key.into(), handle(3))));
     let update_rows = |key: &str| step(handle(1), Table::updateCall::new((key.into(), handle(2), handle(3))));
+    let unmatched = |field: &str| step(handle(3), Condition::GTCall::new((field.into(), I256::ONE)));
     let insert_row = step(handle(1), Table::insertCall::new(("new".into(), handle(2))));
     let small = [set("a", "x".into())];
     let large = [set("a", "\0".repeat(32 << 10))];
@@ -267,6 +268,13 @@ pub(super) fn cases() -> Vec<Case> {
         counting("select of new keys", &t, select_rows(&counter()), 0),
         plain("select, long key", &t, select_rows(&"\0".repeat(32 << 10))),
         plain("select, 500 rows", &t, select_rows("many")),
+        plain("search of 500 rows", &on("t", &[unmatched("a")]), select_rows("many")),
+        plain(
+            "search of 338 fields",
+            &on("wide", &[unmatched("mz")]),
+            select_rows("k"),
+        ),
+        plain("update of 500 rows", &on("t", &small), update_rows("many")),
         plain("select, 338 fields", &on("wide", &[]), select_rows("k")),
         plain("insert", &t, insert_row.clone()),
         plain("insert, 32 KiB", &on("t", &large), insert_row),

@@ -84,6 +84,7 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
         Symptom::SealersShareStore { .. } => *reason == Reason::SealersShareStore,
         Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
         Symptom::ConsensusStalled => *reason == Reason::ConsensusStalled,
+        Symptom::SnapshotNotLoaded => *reason == Reason::SnapshotNotLoaded,
         Symptom::Agent { cause } => *reason == Reason::from(cause),
         _ => false,
     };

@@ -163,7 +163,7 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
 {seats}      threshold: 50
     # The hash of FISCO's compiler for this edition.
     evmHash: {hash}
-    # block.timestamp is in milliseconds, as on FISCO. Contracts written for Ethereum expect seconds.
+    # As on FISCO, block.timestamp is in milliseconds and selfdestruct ends a contract. Contracts for Ethereum expect seconds.
     fiscoSemantics: true
     # Paillier addition, group signatures and ring signatures. They are not audited: remove this unless you need them.
     privacyContracts: true

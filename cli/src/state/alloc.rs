@@ -148,6 +148,11 @@ impl File<'_> {
                 let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
                 self.chain_id = json::quantity(name, &text).unwrap_or_default().saturating_to();
             }
+            if name == "accountStartNonce" && !matches!(value.as_str(), Some("0" | "0x0" | "0x00")) && *value != 0 {
+                self.builder.warn(
+                    "the setting accountStartNonce is left out, so a new account begins with the nonce 0".to_owned(),
+                );
+            }
             if PERMISSION_SETTINGS.contains(&name.as_str()) {
                 self.builder.warn(format!(
                     "the setting {name} is left out, so its contract controls nothing; declare the sealers and the permissions in the Group"

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use althing_execution::genesis_snapshot::{Entry, EntryError};
+use althing_governance::fisco_abi::CNS;
 use althing_operator::accounts::has_well_known_key;
 use althing_types::genesis::{AccountFault, is_precompile};
 use althing_types::{Address, U256};
@@ -24,11 +25,14 @@ const REPORT_ENTRIES: u64 = 5_000_000;
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Summary {
     pub(crate) accounts: u64,
+    /// The number of slots, without those of system contracts.
     pub(crate) slots: u64,
     pub(crate) pages_of_rows: u64,
     /// The size of the largest contract or page of rows, in bytes.
     pub(crate) largest_bytes: usize,
     pub(crate) warnings: BTreeSet<String>,
+    /// The accounts that are frozen in the source. The snapshot has them, but not their freeze.
+    pub(crate) frozen_accounts: Vec<Address>,
 }
 
 impl Summary {
@@ -86,7 +90,7 @@ impl Builder {
         }
         entry.check().map_err(|error| match error {
             EntryError::Account(address, _) => {
-                anyhow!("{error}. With `althing state import`, --skip {address:#x} leaves it out")
+                anyhow!("{error}, or leave it out with `althing state import --skip {address:#x}`")
             }
             other => other.into(),
         })?;
@@ -132,7 +136,11 @@ impl Builder {
             let is_account = key.len() == Address::len_bytes() + 1;
             if let Some((_, first)) = previous.replace((key.to_vec(), line)).filter(|(other, _)| other == key) {
                 let kind = if is_account { "account" } else { "a slot of account" };
-                let what = entry.map_or_else(|| format!("{kind} {address:#x}"), |it| it.to_string());
+                let what = match entry {
+                    _ if address == CNS => "a version of a name".to_owned(),
+                    Some(entry) => entry.to_string(),
+                    None => format!("{kind} {address:#x}"),
+                };
                 bail!("{what} is listed twice, in lines {first} and {line}; remove one");
             }
             let Some(entry) = entry else {
@@ -160,12 +168,12 @@ impl Builder {
                         ));
                     }
                 }
-                Entry::Slot { .. } => summary.slots += 1,
+                Entry::Slot { .. } => summary.slots += u64::from(entry.required_account().is_some()),
                 Entry::Page(stored) => {
                     summary.pages_of_rows += 1;
                     summary.largest_bytes = summary.largest_bytes.max(stored.len());
                 }
-                Entry::ContractWriters { .. } | Entry::TableWriters { .. } => {}
+                Entry::ContractWriters { .. } | Entry::TableWriters { .. } | Entry::Options(_) => {}
             }
             if entry
                 .required_account()

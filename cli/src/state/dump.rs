@@ -156,6 +156,10 @@ impl AccountFields<'_, '_> {
     }
 
     fn finish(self) -> anyhow::Result<()> {
+        ensure!(
+            self.address.is_some() || self.code_hash.is_some(),
+            "it is no account; if a second dump begins there, remove one"
+        );
         let address = self
             .address
             .with_context(|| format!("an account has no address; {PREIMAGES}"))?;

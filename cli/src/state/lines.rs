@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
 use std::path::Path;
 
-use althing_execution::genesis_snapshot::{Entry, KeyRows, TableSchema, managers, name_version};
+use althing_execution::genesis_snapshot::{Entry, KeyRows, TableSchema, frozen_count, managers, name_version};
 use althing_types::{Address, Bytes};
 use anyhow::{Context, anyhow, bail, ensure};
 use serde::Deserialize;
@@ -14,7 +14,7 @@ use super::json::{self, Position, VALUE_BYTES_MAX};
 use super::sorter::Sorter;
 
 /// The value of `format` in the first line.
-const FORMAT: &str = "althing-state/1";
+pub(super) const FORMAT: &str = "althing-state/1";
 /// The maximum number of tables, whose fields are kept in memory.
 const TABLES_MAX: usize = 100_000;
 
@@ -38,9 +38,11 @@ enum Record {
         nonce: Option<u64>,
         code: Option<String>,
         #[serde(default)]
-        managers: Vec<Address>,
+        managers: Vec<String>,
         #[serde(default)]
-        writers: Vec<Address>,
+        writers: Vec<String>,
+        #[serde(default)]
+        frozen: bool,
     },
     Slot {
         address: String,
@@ -51,9 +53,9 @@ enum Record {
         name: String,
         key_field: String,
         value_fields: Vec<String>,
-        creator: Option<Address>,
+        creator: Option<String>,
         #[serde(default)]
-        writers: Vec<Address>,
+        writers: Vec<String>,
     },
     Row {
         table: String,
@@ -118,6 +120,7 @@ pub(super) fn read(source: &mut dyn BufRead, builder: &mut Builder, folder: &Pat
         tables: BTreeMap::new(),
         rows: Sorter::new(folder),
         records: 0,
+        frozen: 0,
         has_ended: false,
     };
     let mut text = Vec::new();
@@ -143,7 +146,13 @@ struct File<'a> {
     rows: Sorter,
     /// The number of records after the first line.
     records: u64,
+    /// The number of frozen contracts.
+    frozen: u64,
     has_ended: bool,
+}
+
+fn addresses(texts: &[String]) -> anyhow::Result<Vec<Address>> {
+    texts.iter().map(|text| json::address(text)).collect()
 }
 
 /// Returns the key that sorts a row: its table, or `None` for the contract names, and then its own key.
@@ -194,16 +203,20 @@ impl File<'_> {
                 code,
                 managers: accounts,
                 writers,
+                frozen,
             } => {
                 let address = json::address(&address)?;
+                let accounts = addresses(&accounts).context("its managers")?;
+                let writers = addresses(&writers).context("its writers")?;
                 let code = json::bytes("code", code.as_deref().unwrap_or_default())?;
                 ensure!(
-                    !code.is_empty() || (accounts.is_empty() && writers.is_empty()),
-                    "only an account with code has managers and writers"
+                    !code.is_empty() || (accounts.is_empty() && writers.is_empty() && !frozen),
+                    "only an account with code has managers and writers, and can be frozen in a snapshot"
                 );
-                if !accounts.is_empty() {
-                    entries.extend(managers(address, &accounts)?);
+                if frozen || !accounts.is_empty() {
+                    entries.extend(managers(address, &accounts, frozen)?);
                 }
+                self.frozen += u64::from(frozen);
                 entries.extend((!writers.is_empty()).then_some(Entry::ContractWriters {
                     contract: address,
                     accounts: writers,
@@ -236,6 +249,16 @@ impl File<'_> {
                 writers,
             } => {
                 ensure!(self.tables.len() < TABLES_MAX, "a file may have {TABLES_MAX} tables");
+                ensure!(
+                    value_fields.iter().all(|it| !it.contains(',')),
+                    "the name of a field cannot have a comma"
+                );
+                let creator = creator
+                    .as_deref()
+                    .map(json::address)
+                    .transpose()
+                    .context("its creator")?;
+                let writers = addresses(&writers).context("its writers")?;
                 let schema;
                 (schema, entries) = TableSchema::new(&name, &key_field, &value_fields.join(","), creator)?;
                 ensure!(
@@ -271,7 +294,10 @@ impl File<'_> {
                 let row = name_version(&name, &version, json::address(&address)?, &abi)?;
                 self.rows.add(&row_key(None, name.as_bytes()), line, &row)?;
             }
-            Record::End { records } if records == self.records => self.has_ended = true,
+            Record::End { records } if records == self.records => {
+                self.has_ended = true;
+                entries.push(frozen_count(self.frozen));
+            }
             Record::End { records } => bail!(
                 "it counts {records} records, and the file has {} before it",
                 self.records

@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use althing_execution::genesis_snapshot::Writer;
 use althing_types::genesis::GenesisSnapshot;
 use althing_types::{Address, B256};
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
@@ -87,6 +87,9 @@ pub fn import(args: &ImportArgs, format: Format) -> anyhow::Result<bool> {
         match first_name(&mut source)?.as_str() {
             "root" => state_root = Some(dump::read(&mut source, &mut builder, &folder)?),
             "format" => lines::read(&mut source, &mut builder, &folder)?,
+            "" if source.fill_buf()?.is_empty() => bail!("the file is empty"),
+            "type" => bail!("its first line must be {{\"format\": \"{}\"}}", lines::FORMAT),
+            "balance" => bail!("it lacks the line with the state root, with which a dump of geth begins"),
             _ => alloc::read(&mut source, &mut builder)?,
         }
         write(builder, &args.out, &folder)
@@ -165,6 +168,11 @@ fn report(
     for warning in &summary.warnings {
         output::line_to_stderr(&format!("warning: {warning}"));
     }
+    for account in &summary.frozen_accounts {
+        output::line_to_stderr(&format!(
+            "warning: the account {account:#x} is frozen here, but not in the new group; leave it out of the permission send until a vote there freezes it"
+        ));
+    }
     if summary.largest_bytes > LARGE_BYTES {
         let bytes = summary.largest_bytes + (8 << 10);
         output::line_to_stderr(&format!(
@@ -173,7 +181,7 @@ fn report(
         ));
     }
     output::line_to_stderr(&format!(
-        "Wrote {}, with {} accounts, {} slots and {} pages of table rows. Add this to spec.genesis of the new Group:",
+        "Wrote {}. Accounts: {}. Slots of contracts: {}. Pages of tables and names: {}.\nAdd this to spec.genesis of the new Group:",
         out.display(),
         summary.accounts,
         summary.slots,

@@ -7,14 +7,14 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use alloy_primitives::U64;
 use althing_client::jsonrpc;
-use althing_execution::genesis_snapshot::{Entry, ReadAt, Reader};
+use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader};
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::status::abridge_list;
 use althing_types::Genesis;
 use althing_types::genesis::{EvmHash, GenesisSnapshot};
 use althing_types::state_transfer::{ExportPage, LoadStatus};
+use althing_types::status::{GroupStatus, NodeStatus};
 use anyhow::{Context, ensure};
 use clap::Args;
 use serde::de::DeserializeOwned;
@@ -102,9 +102,20 @@ impl<'a> Member<'a> {
         })
     }
 
+    /// Returns the node's own report on the group.
+    async fn status(&self) -> anyhow::Result<GroupStatus> {
+        let mut status: NodeStatus = self.request("althing_status", Vec::new()).await?;
+        let group = status.groups.remove(&self.genesis.group_id);
+        group.with_context(|| format!("Node {} does not run Group {}", self.node, self.name))
+    }
+
     /// Calls a method whose first parameter is the group, with the administrator's credentials.
     async fn call<T: DeserializeOwned>(&self, method: &str, further: &[Value]) -> anyhow::Result<T> {
-        let parameters = [&[json!(self.genesis.group_id)], further].concat();
+        self.request(method, [&[json!(self.genesis.group_id)], further].concat())
+            .await
+    }
+
+    async fn request<T: DeserializeOwned>(&self, method: &str, parameters: Vec<Value>) -> anyhow::Result<T> {
         let request = jsonrpc::request(method, parameters);
         let response = self.backend.post(&self.node, "/", &request, Access::Admin).await;
         let result = response.and_then(|response| Ok(jsonrpc::result(&response)?));
@@ -120,19 +131,19 @@ impl<'a> Member<'a> {
 pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) -> anyhow::Result<bool> {
     let folder = folder_for(&args.out)?;
     let member = Member::find(backend, &args.selection).await?;
-    let block = match args.block {
-        Some(block) => block,
-        None => member.call::<U64>("getBlockNumber", &[]).await?.to(),
-    };
+    let status = member.status().await?;
+    ensure!(
+        args.block.is_some() || status.takes_part(),
+        "Node {} may lack the newest blocks, because it is not in sync with a quorum; choose another with --node, or name a --block",
+        member.node
+    );
+    let block = args.block.unwrap_or(status.height);
     let mut builder = Builder::new(&folder, &[]);
     let mut progress = Progress::new();
     let mut reported = Instant::now();
     let mut page: ExportPage = member.call("althing_exportState", &[json!(block)]).await?;
-    for account in &page.frozen {
-        builder.warn(format!(
-            "the account {account:#x} is frozen, and will not be in the new group until a vote there freezes it"
-        ));
-    }
+    let frozen_accounts = std::mem::take(&mut page.frozen);
+    builder.add(0, &Entry::Options(Options::of(&member.genesis)))?;
     let block_hash = page.block_hash;
     let mut count = 0_u64;
     loop {
@@ -156,11 +167,19 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
         );
     }
     progress.finish();
-    let (hash, summary) =
+    let newest = member.status().await?.height;
+    if newest > block {
+        builder.warn(format!(
+            "the group has gone on to block {newest}; check that the blocks after {block} have no transaction that you need"
+        ));
+    }
+    let (hash, mut summary) =
         write(builder, &args.out, &folder).with_context(|| format!("the state of Group {}", member.name))?;
+    summary.frozen_accounts = frozen_accounts;
     output::line_to_stderr(&format!(
-        "The snapshot has no transaction after block {block}, no blocks or events, and neither the committee, the settings nor the \
-         group's permissions, including the lists for deploying, for registering names, and for tables that do not exist."
+        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the settings, and the lists \
+         for deploying, for registering names, and for tables that do not exist.\n\
+         Give the new Group a committee and permissions. Without them, any account can read it and decide its votes."
     ));
     let snapshot = GenesisSnapshot {
         hash,
@@ -251,7 +270,10 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
             let chunk = json!(reader.call(**index).with_context(shown)?);
             member
                 .call::<LoadStatus>("althing_loadSnapshot", &[json!(count), chunk])
-                .await?;
+                .await
+                .with_context(|| {
+                    format!("load chunk {index}, which takes a new Group if blockBytes or gasLimit is too small")
+                })?;
         }
         if unsent.is_empty() {
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -412,8 +412,10 @@ impl NamespaceStatus {
 
     /// Returns how far a group is with its genesis snapshot, unless the member with the most blocks has loaded it.
     pub fn loading(&self, id: GroupId) -> Option<&str> {
-        let (_, newest) = self.members(id).max_by_key(|(_, member)| member.height)?;
-        newest.loading.as_deref()
+        let members = self
+            .members(id)
+            .map(|(_, member)| (member.height, member.loading.as_deref()));
+        althing_operator::status::snapshot_progress(members)
     }
 }
 

@@ -461,7 +461,7 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
         if let Some(raised) = group.raised {
             notes += &format!("group {id}: {raised}\n");
         }
-        if let Some(progress) = status.loading(id) {
+        if let Some(progress) = status.loading(group.id) {
             notes += &(wrap(&format!("group {id}: {progress}"), width).join("\n") + "\n");
         }
         if let Some(silent) = status.silent_note(group) {

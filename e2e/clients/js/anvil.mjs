@@ -27,6 +27,15 @@ const WORDS = {
   CreateCollision: 'contract address collision',
   CreateContractStartingWithEF: 'invalid code: must not begin with 0xef',
 };
+/** The same for Parity's words. */
+const PARITY_WORDS = {
+  StateChangeDuringStaticCall: 'Mutable Call In Static Context',
+  CallNotAllowedInsideStatic: 'Mutable Call In Static Context',
+  StackUnderflow: 'Stack underflow',
+  OutOfOffset: 'Out of bounds',
+  CreateCollision: 'Contract address collision',
+  CreateContractStartingWithEF: 'Invalid code',
+};
 
 function endpoint(url) {
   return async (method, ...params) => {
@@ -85,7 +94,23 @@ const receiptView = ({ status, gasUsed, logs }) => ({ status, gasUsed, logs: log
 // As the gas of the outermost call, the group and geth give the transaction's limit, and anvil what is left after its intrinsic gas.
 const callsView = ({ gas: _, ...frame }) => JSON.parse(JSON.stringify(frame), (key, value) => (key === 'error' && WORDS[value]) || value);
 // The blocks differ, because anvil has one for each transaction.
-const parityView = (traces) => traces.map(({ blockHash: _, blockNumber: __, transactionPosition: ___, ...trace }) => trace);
+const parityView = (traces) => traces.map(({ blockHash: _, blockNumber: __, transactionPosition: ___, ...trace }) => {
+  if (trace.error) trace.error = PARITY_WORDS[trace.error] ?? trace.error;
+  // anvil gives a reverted creation an address, and calls the data of the revert its code.
+  if (trace.error && trace.result?.address) trace.result = { gasUsed: trace.result.gasUsed, output: trace.result.code };
+  return trace;
+});
+/** Removes the calls of precompiled contracts without coins, which anvil lists and Parity does not, and numbers the others again. */
+function withoutPrecompiles(traces) {
+  const isPrecompile = ({ type, action }) => type === 'call' && BigInt(action.value) === 0n
+    && (BigInt(action.to) === 0x100n || (BigInt(action.to) > 0n && BigInt(action.to) <= 0x11n));
+  const renumber = (trace, traceAddress) => {
+    const isChild = (other) => other.traceAddress.length > 0 && `${other.traceAddress.slice(0, -1)}` === `${trace.traceAddress}`;
+    const children = traces.filter((other) => isChild(other) && !isPrecompile(other));
+    return [{ ...trace, traceAddress, subtraces: children.length }, ...children.flatMap((child, index) => renumber(child, [...traceAddress, index]))];
+  };
+  return renumber(traces[0], []);
+}
 const stepsView = ({ failed, gas, structLogs }) => ({
   failed, gas, steps: structLogs.map(({ pc, gas, depth, stack }) => ({ pc, gas, depth, stack })),
 });
@@ -117,7 +142,8 @@ async function mine() {
       await both(receiptView, 'eth_getTransactionReceipt', hash);
       const trace = await both(callsView, 'debug_traceTransaction', hash, CALLS);
       deepStrictEqual(callsView(ofBlock.find(({ txHash }) => txHash === hash).result), trace);
-      const flat = await both(parityView, 'trace_transaction', hash);
+      const flat = parityView(await group('trace_transaction', hash));
+      deepStrictEqual(flat, withoutPrecompiles(parityView(await anvil('trace_transaction', hash))));
       deepStrictEqual(parityView(flatOfBlock.filter(({ transactionHash }) => transactionHash === hash)), flat);
       traces.push({ hash, ...trace });
     }
@@ -161,9 +187,28 @@ await promise('Uniswap v2: a pair, liquidity, swaps and a nested revert, with th
   deepStrictEqual(traces.map(({ revertReason }) => revertReason), [undefined, undefined, 'TransferHelper: TRANSFER_FROM_FAILED']);
   // anvil also lists the empty account to which it pays the fee of 0.
   const accounts = ({ [beneficiary]: _, ...others }) => others;
+  const replayView = ({ output, trace, stateDiff }) => ({ output, trace, stateDiff: accounts(stateDiff) });
   for (const { hash } of traces) {
     await both(accounts, 'debug_traceTransaction', hash, { tracer: 'prestateTracer' });
     await both((diff) => diff, 'debug_traceTransaction', hash, { tracer: 'prestateTracer', tracerConfig: { diffMode: true } });
+    // anvil replays only whole blocks, and has no `trace_call`.
+    const replays = [group, anvil].map(async (ask) => {
+      const { blockNumber } = await ask('eth_getTransactionReceipt', hash);
+      const all = await ask('trace_replayBlockTransactions', blockNumber, ['trace', 'stateDiff']);
+      return replayView(all.find(({ transactionHash }) => transactionHash === hash));
+    });
+    const [replayed, theirs] = await Promise.all(replays);
+    deepStrictEqual(replayed, theirs);
+    deepStrictEqual(replayView(await group('trace_replayTransaction', hash, ['trace', 'stateDiff'])), replayed);
+    const totalSupply = { to: token.to, data: '0x18160ddd' };
+    const { output, trace } = await group('trace_call', totalSupply, ['trace'], 'latest');
+    deepStrictEqual([output, trace[0].result.output], Array(2).fill(await anvil('eth_call', totalSupply, 'latest')));
+    const [, inner] = await group('trace_transaction', hash);
+    deepStrictEqual(await group('trace_get', hash, ['0x0']), inner);
+    const { blockNumber, action } = inner;
+    const filter = { fromBlock: toQuantity(blockNumber), toBlock: toQuantity(blockNumber), toAddress: [action.to] };
+    const matching = (await group('trace_block', filter.fromBlock)).filter((it) => it.action.to === action.to);
+    deepStrictEqual(await group('trace_filter', { ...filter, after: 1, count: 2 }), matching.slice(1, 3));
     await both((counts) => counts, 'debug_traceTransaction', hash, { tracer: '4byteTracer' });
   }
 });

@@ -15,8 +15,8 @@ use crate::room;
 
 const BOUND: Duration = Duration::from_secs(300);
 const HOLDERS: u64 = 100_000;
-/// The number of holders that one transaction pays, or one call reads.
-const BATCH: u64 = 500;
+/// The number of holders that one transaction pays, or one call reads. In this geth, a new holder costs 113,000 gas.
+const BATCH: u64 = 125;
 /// For the input `(token, first, end)`, gives each address from `first` up to `end` one more token than its last two bytes say.
 const PAYER: &[u8] = &hex!(
     "63a9059cbb5f52 602035 5b 80602052 8061ffff16600101604052 5f5f6044601c5f5f355af150 600101 8060403511600a57 00"
@@ -242,4 +242,16 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
         assert_eq!(table::names(&rpc).await.unwrap(), ["tea", "rice", "salt"]);
         consortium.ledgers_are_equal(id, nodes, BOUND).await.unwrap();
     }
+
+    // A node without its peers cannot know the newest block.
+    for node in &consortium.members().unwrap()[1..] {
+        node.stop().await.unwrap();
+    }
+    let alone = export.replace("main.", "alone.");
+    let is_refused = || async {
+        let _ = std::fs::remove_file(consortium.scratch().join("alone.snapshot"));
+        let outcome = althing(consortium, &alone).await;
+        outcome.is_err_and(|error| error.to_string().contains("may lack the newest blocks"))
+    };
+    until("the export to be refused", BOUND, is_refused).await.unwrap();
 }

@@ -12,7 +12,7 @@ use althing_types::{
 use revm::context::JournalTr;
 
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
-use crate::genesis_snapshot::{Chunk, Gate};
+use crate::genesis_snapshot::{Chunk, Gate, Treatment};
 use crate::parallel::{ParallelReport, Progress, Speculator, Workers};
 use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
@@ -214,8 +214,9 @@ impl<'a> Execution<'a> {
                 .insert(Gate::of(&self.rules, self.machine.ctx.journaled_state.database.reader)?),
         };
         match gate.check(recovered) {
-            Ok(None) => {}
-            Ok(Some(chunk)) => return self.load(chunk, recovered, random_id),
+            Ok(Treatment::Execute) => {}
+            Ok(Treatment::Load(chunk)) => return self.load(Some(chunk), recovered, random_id),
+            Ok(Treatment::Skip) => return self.load(None, recovered, random_id),
             Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
         }
         let work = self.work_bounds();
@@ -274,21 +275,24 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Loads a chunk of the genesis snapshot, in place of executing its transaction. Only the block's limit on work applies, since
-    /// nobody can divide a chunk.
+    /// Includes a transaction without executing it, and loads its chunk of the genesis snapshot if it has one. Only the block's
+    /// limit on work applies, since nobody can divide a chunk.
     fn load(
         &mut self,
-        chunk: Chunk,
+        chunk: Option<Chunk>,
         recovered: &RecoveredTransaction,
         random_id: Option<RandomId>,
     ) -> Result<Result<(), PushRefusal>, ExecutionError> {
-        let work = chunk.work(self.rules.state());
+        let gas_used = intrinsic_gas(&self.rules, &recovered.transaction);
+        let work = chunk.as_ref().map_or(gas_used, |chunk| chunk.work(self.rules.state()));
         let work_left = self.work_bounds().block_left;
         let host = &mut self.machine.ctx;
         if host.chain.cancel.load(Ordering::Relaxed) {
             return Ok(Err(PushRefusal::Cancelled));
         }
-        if chunk.is_loaded(host)? {
+        if let Some(chunk) = &chunk
+            && chunk.is_loaded(host)?
+        {
             return Ok(Err(PushRefusal::Invalid(InvalidReason::ChunkLoaded)));
         }
         if work > work_left {
@@ -297,11 +301,13 @@ impl<'a> Execution<'a> {
         // A tracer reads the transaction from here.
         host.tx = environment(recovered, &self.block.limits);
         host.chain.reset(work, host.journaled_state.database.code_bytes);
-        chunk.apply(host)?;
+        if let Some(chunk) = chunk {
+            chunk.apply(host)?;
+        }
         let receipt = Receipt {
             transaction_type: host.tx.tx_type,
             status: status::OK,
-            gas_used: intrinsic_gas(&self.rules, &recovered.transaction),
+            gas_used,
             cumulative_gas_used: 0,
             logs: Vec::new(),
             logs_bloom: Bloom::ZERO,

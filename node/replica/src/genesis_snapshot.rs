@@ -32,7 +32,8 @@ impl Replica {
         })
     }
 
-    /// Signs and submits the transaction that loads one chunk. It is no error if the chunk is pending or loaded already.
+    /// Signs and submits the transaction that loads one chunk. It is no error if the chunk is pending or loaded already, or
+    /// the pool is full: senders repeat a chunk that stays missing.
     ///
     /// # Errors
     ///
@@ -45,7 +46,7 @@ impl Replica {
         let block_limit = self.ledger().head().height + BLOCK_LIMIT_BLOCKS / 2;
         let raw = self.context.account.call(LOADER, call, &snapshot.hash, block_limit);
         match self.pool().submit(vec![raw], Origin::OWN, self.ledger()).remove(0) {
-            Ok(_) | Err(PoolError::AlreadyKnown | PoolError::RandomIdWaits(_)) => Ok(()),
+            Ok(_) | Err(PoolError::AlreadyKnown | PoolError::Full | PoolError::RandomIdWaits(_)) => Ok(()),
             Err(PoolError::Invalid(InvalidReason::ChunkLoaded | InvalidReason::RandomIdUsed(_))) => Ok(()),
             Err(other) => Err(other),
         }

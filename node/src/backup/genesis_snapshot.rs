@@ -66,6 +66,13 @@ pub(crate) fn start(group: Weak<Group>, location: Location, hash: B256) -> io::R
             let is_missing =
                 matches!(error.downcast_ref(), Some(FileError::Io(it)) if it.kind() == io::ErrorKind::NotFound);
             let text = format!("{error:#}");
+            if let Some(group) = group.upgrade() {
+                *group.load_failure.lock() = Some(if is_missing {
+                    format!("{object} does not exist")
+                } else {
+                    format!("{object} cannot be used: {text}")
+                });
+            }
             if std::mem::replace(&mut said, text) != said {
                 if is_missing {
                     info!("this node would load the genesis snapshot from {object}, which does not exist");
@@ -94,6 +101,9 @@ fn load(group: &Weak<Group>, location: &Location, hash: B256) -> anyhow::Result<
         runtime: tokio::runtime::Builder::new_current_thread().enable_all().build()?,
     };
     let reader = Reader::open(object, hash)?;
+    if let Some(group) = group.upgrade() {
+        group.load_failure.lock().take();
+    }
     // Nodes begin at different chunks, so that they seldom send the same.
     let first = u64::from_str_radix(location.node.get(..15).unwrap_or_default(), 16).unwrap_or(0) % reader.count();
     let missing = || {

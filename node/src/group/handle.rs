@@ -41,6 +41,8 @@ pub struct Group {
     store: Option<Arc<Monitor>>,
     _maintenance: Option<MaintenanceThread>,
     backups: OnceLock<Schedule>,
+    /// Why the genesis snapshot in the backup target could not be loaded at the last attempt.
+    pub(crate) load_failure: Mutex<Option<String>>,
     checkpoint: Mutex<CheckpointWriter>,
 }
 
@@ -100,6 +102,7 @@ impl Group {
             store,
             _maintenance: maintenance,
             backups: OnceLock::new(),
+            load_failure: Mutex::default(),
             checkpoint: Mutex::new(CheckpointWriter::new(checkpoint_file)),
         }))
     }

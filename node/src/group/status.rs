@@ -127,7 +127,14 @@ impl Group {
                 .or(abstains),
             halted,
             forked_at: self.forked_at(),
-            loading: self.loading().ok().flatten().map(|progress| progress.to_string()),
+            loading: self
+                .loading()
+                .ok()
+                .flatten()
+                .map(|progress| match &*self.load_failure.lock() {
+                    Some(failure) => format!("{progress}. {failure}"),
+                    None => progress.to_string(),
+                }),
             past: self.past(),
             history: self.history(),
             stalled: self.standstill_ms() >= STANDSTILL_MS,

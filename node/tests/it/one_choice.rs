@@ -16,7 +16,7 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 13] = [
+const ABOUT_EDITIONS: [(&str, &str); 14] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
     ("src/tls/rpc.rs", "TLS of clients is of the standard kind in both"),
@@ -35,6 +35,10 @@ const ABOUT_EDITIONS: [(&str, &str); 13] = [
     (
         "execution/src/system/contracts/crypto.rs",
         "is a contract that offers SM2 and SM3 to contracts of either edition",
+    ),
+    (
+        "execution/src/genesis_snapshot/constructor.rs",
+        "runs a constructor as Parity would, and is in no node's path",
     ),
     ("types/src/config/node.rs", "names their files"),
     ("types/src/genesis/mod.rs", "has the default"),

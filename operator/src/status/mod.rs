@@ -475,6 +475,14 @@ pub struct StatusFacts {
     pub signers: Vec<BridgeSignerStatus>,
 }
 
+/// Returns how far a group is with its genesis snapshot, given each member's height and its own report of that. The member with
+/// the most blocks decides. Among those, the longest report is taken, because it also says what is wrong with a backup target.
+pub fn snapshot_progress<'a>(members: impl Iterator<Item = (Option<u64>, Option<&'a str>)>) -> Option<&'a str> {
+    members
+        .max_by_key(|(height, progress)| (*height, progress.map(str::len)))?
+        .1
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -94,6 +94,8 @@ pub enum Reason {
     NoQuorum,
     /// The group is stalled: it makes no blocks although enough sealers are live and transactions are pending.
     ConsensusStalled,
+    /// The group serves no client until it has loaded the snapshot that its genesis names.
+    SnapshotNotLoaded,
     /// Two blocks are certified at one height.
     Forked,
     /// An account in the genesis has a publicly known private key, so anyone can sign for it.
@@ -222,6 +224,7 @@ impl Reason {
             Self::NotRunHere => "NotRunHere",
             Self::NoQuorum => "NoQuorum",
             Self::ConsensusStalled => "ConsensusStalled",
+            Self::SnapshotNotLoaded => "SnapshotNotLoaded",
             Self::Forked => "Forked",
             Self::WellKnownKey => "WellKnownKey",
             Self::Joining => "Joining",

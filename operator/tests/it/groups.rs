@@ -393,6 +393,20 @@ fn group_is_stalled_when_a_node_at_its_head_says_so() {
 }
 
 #[test]
+fn group_is_not_ready_until_its_snapshot_is_loaded() {
+    let (all, mut edge) = running_in_cluster();
+    let ready = |edge: &mut MemoryEdge| {
+        let plan = edge.plan(&all, "trade", now());
+        let ready = condition(&plan, "Group/group-1", ConditionType::Ready);
+        (ready.status, ready.reason)
+    };
+    edge.group_report("node-1", 1).loading = Some("it has 1 of 2 chunks".to_owned());
+    assert_eq!(ready(&mut edge), (ConditionStatus::False, Reason::SnapshotNotLoaded));
+    edge.group_report("node-0", 1).height += 1;
+    assert_eq!(ready(&mut edge), (ConditionStatus::True, Reason::Done));
+}
+
+#[test]
 fn stalled_group_names_its_silent_sealer() {
     let (all, mut edge) = running_in_cluster();
     let report = edge.group_report("node-1", 1);

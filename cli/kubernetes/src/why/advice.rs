@@ -62,11 +62,12 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
-const REASONS: [Reason; 72] = [
+const REASONS: [Reason; 73] = [
     Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,
     Reason::ConsensusStalled,
+    Reason::SnapshotNotLoaded,
     Reason::Joining,
     Reason::VotedOut,
     Reason::VolumeDeleted,
@@ -248,6 +249,10 @@ fn of(reason: Reason) -> Advice {
         ),
         Reason::Forked => (
             "stop the clients, call the other agencies and follow docs/operations/fork.md; until then vote no node out and delete no volume",
+            User,
+        ),
+        Reason::SnapshotNotLoaded => (
+            "one agency runs kubectl althing state load FILE --group NAME (docs/operations/moving-state.md)",
             User,
         ),
         Reason::ConsensusStalled => (

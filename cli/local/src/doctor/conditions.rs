@@ -18,7 +18,7 @@ const fn is_measured(reason: Reason) -> bool {
         Progressing | NotObserved | NotRunning | NotInSync | Joining | Halted
     ) || matches!(
         reason,
-        NoFaultTolerated | SealersDown | NoQuorum | ConsensusStalled | Forked
+        NoFaultTolerated | SealersDown | NoQuorum | ConsensusStalled | Forked | Reason::SnapshotNotLoaded
     ) || matches!(
         reason,
         Moving | TakingOver | StoreUnavailable | StoreRefused | Fenced | SealersShareStore

@@ -208,8 +208,9 @@ pub(super) async fn converge(
                 blocked.join("\n")
             );
         }
-        // A database that refuses a node is not waited for, but is listed because it may explain the other waits.
-        let waits = [blocked, passing, waiting_for(&plans, &[Reason::StoreRefused])].concat();
+        // A database that refuses a node, or a missing snapshot, is not waited for, but may explain the other waits.
+        let causes = waiting_for(&plans, &[Reason::StoreRefused, Reason::SnapshotNotLoaded]);
+        let waits = [blocked, passing, causes].concat();
         let timeout = timeout
             + if awaits_canary {
                 edge.canary_period().unsigned_abs()

@@ -61,8 +61,8 @@ fn settings_of_build_chain_are_carried_over_or_named() {
         "#   plugin.motto=a\\u{2028}kind: Secret: ",
     ];
     let text = imported(folder.path(), &words);
-    assert!(!text.contains("hush") && text.matches("warning").count() == 2, "{text}");
-    assert!(text.contains("disk encryption is dropped"), "{text}");
+    assert!(!text.contains("hush") && text.matches("warning").count() == 5, "{text}");
+    assert_eq!(text.matches("disk encryption is dropped").count(), 4, "{text}");
     assert!(text.contains("warning: group 2 has an sdk_allowlist"), "{text}");
     assert_eq!(text.matches("p2p.node.N").count(), 1);
 }
@@ -128,7 +128,9 @@ fn partners_sealer_comes_from_its_certificate_or_is_left_out() {
         "agency: bank-one",
         "agency: bank2",
     ];
-    assert!(!imported(folder.path(), &words).contains("warning"));
+    let text = imported(folder.path(), &words);
+    let mut warnings = text.lines().filter(|line| line.contains("warning"));
+    assert!(warnings.all(|line| line.contains("disk encryption")), "{text}");
     for gone in ["out", "old/meta"] {
         fs::remove_dir_all(folder.path().join(gone)).unwrap();
     }

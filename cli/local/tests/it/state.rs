@@ -6,6 +6,7 @@ use crate::{Outcome, althing};
 
 const ALICE: &str = "0x00000000000000000000000000000000000a11ce";
 const CONTRACT: &str = "0x000000000000000000000000000000000000c0de";
+const MISTYPED: &str = "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92267";
 /// The output of `geth dump` 1.17.10 for the genesis that [`genesis`] returns.
 const DUMP: &str = include_str!("testdata/geth-dump.json");
 
@@ -52,11 +53,11 @@ fn every_format_gives_the_same_hash_for_the_same_state() {
     let [root, first, second] = Vec::from_iter(DUMP.lines())[..] else {
         panic!("the dump has two accounts")
     };
-    // The constructor stores 0x64 in slot 0, and returns the code.
-    let constructor = "0x60645f55675f545f5260205ff35f5260086018f3";
+    // The constructor stores the two slots, and returns the code.
+    let constructor = "0x60645f556001601055675f545f5260205ff35f5260086018f3";
     let parity = json!({"accounts": {
         ALICE: {"balance": "1000", "nonce": "2"},
-        CONTRACT: {"constructor": constructor, "storage": {"16": "1"}},
+        CONTRACT: {"constructor": constructor},
     }});
     let records = |nonce: u64| {
         lines(&[
@@ -79,6 +80,9 @@ fn every_format_gives_the_same_hash_for_the_same_state() {
 fn dump_that_is_truncated_repeated_or_changed_is_refused_with_its_line() {
     let lines = Vec::from_iter(DUMP.lines());
     assert_refused(&lines[..2].join("\n"), &["line 2", "truncated"]);
+    assert_refused("", &["empty"]);
+    assert_refused(&lines[1..].join("\n"), &["lacks the line with the state root"]);
+    assert_refused(&DUMP.repeat(2), &["line 4", "second dump"]);
     assert_refused(&DUMP[..DUMP.len() - 20], &["line 3"]);
     assert_refused(&format!("{DUMP}{}", lines[1]), &["twice", "lines 2 and 4"]);
     assert_refused(
@@ -132,6 +136,27 @@ fn wrong_record_is_refused_with_its_line() {
     let row = |table: &str, field: &str| json!({"type": "row", "table": table, "key": "k", "fields": {field: "1"}});
     for (records, words) in [
         ([table.clone(), table.clone()], "twice"),
+        (
+            [
+                account.clone(),
+                json!({"type": "table", "name": "t", "keyField": "id", "valueFields": ["a,b"]}),
+            ],
+            "comma",
+        ),
+        (
+            [
+                account.clone(),
+                json!({"type": "account", "address": CONTRACT, "code": "0x00", "managers": [MISTYPED]}),
+            ],
+            "checksum",
+        ),
+        (
+            [
+                account.clone(),
+                json!({"type": "account", "address": CONTRACT, "nonce": 1, "frozen": true}),
+            ],
+            "frozen",
+        ),
         ([name.clone(), name], "twice"),
         ([account.clone(), account.clone()], "twice"),
         ([table.clone(), row("u", "a")], "no earlier line declares"),

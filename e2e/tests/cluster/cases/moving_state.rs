@@ -6,7 +6,7 @@ use anyhow::ensure;
 use serde_json::{Value, json};
 
 use super::consortium::CONVERGENCE;
-use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, two_agencies};
+use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, tell_each_other, two_agencies};
 
 const SEATS: [&str; 2] = ["agency-a", "agency-b"];
 
@@ -40,8 +40,24 @@ pub(crate) async fn raft_group_with_tables_continues_as_a_pbft_group(case: Case)
 
     let mut new = group(2, &TWO_AGENCIES_NODES, &SEATS);
     new["spec"]["genesis"]["snapshot"] = snapshot;
-    form(&[a, b], &new).await?;
+    for home in [a, b] {
+        home.put("group-2.yaml", &new.to_string()).await?;
+        home.text("ledgergroup/group-2", "genesisHash").await?;
+    }
+    tell_each_other(&[a, b]).await?;
+    case.eventually("the Group to wait for its snapshot", CONVERGENCE, || async {
+        let conditions = b.status("ledgergroup/group-2", "conditions").await?;
+        let waits =
+            |it: &Value| it["type"] == "Ready" && it["status"] == "False" && it["reason"] == "SnapshotNotLoaded";
+        ensure!(
+            conditions.as_array().is_some_and(|all| all.iter().any(waits)),
+            "{conditions}"
+        );
+        Ok(())
+    })
+    .await?;
     state(b, "load --group group-2").await?;
+    a.is_ready("Group", &["group-2"]).await?;
     let ledger = a.ledger(2, a.nodes());
     let rpc = ledger.rpc("node-0").await?;
     case.eventually("A to have the table", CONVERGENCE, || table::names(&rpc))

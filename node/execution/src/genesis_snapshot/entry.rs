@@ -2,15 +2,18 @@
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
-use althing_types::genesis::{AccountFault, check_address, check_nonce};
-use althing_types::{Address, Bytes, U256};
+use althing_types::codec::TRANSACTION_BYTES_MAX;
+use althing_types::genesis::{AccountFault, EvmHash, check_address, check_nonce};
+use althing_types::{Address, Bytes, Genesis, U256};
 
-use crate::system::WRITERS_MAX;
-use crate::tables::page::Page;
+use crate::system::WriterList;
+use crate::tables::page::{PAGE_BYTES, Page, ROW_BYTES_MAX};
 use crate::tables::stored_name;
 
-/// The maximum size of an encoded entry in bytes. A transaction of that size stays below every group's limit on work.
-pub const ENTRY_BYTES_MAX: usize = 1 << 20;
+/// The maximum size of an encoded entry in bytes. It leaves room in a transaction for the proof and the signature.
+pub const ENTRY_BYTES_MAX: usize = TRANSACTION_BYTES_MAX - (8 << 10);
+// Every page that a group can store is an allowed entry. Beside its one large row, it has only marks of removed rows.
+const _: () = assert!(ROW_BYTES_MAX + 4 * PAGE_BYTES <= ENTRY_BYTES_MAX);
 
 /// The system contracts whose slots a snapshot copies unchanged. The others have the committee, the members and the
 /// permissions, which only the genesis and votes may set.
@@ -43,6 +46,36 @@ pub enum Entry {
         table: String,
         accounts: Vec<Address>,
     },
+    /// The options of the group from which the state was exported. It sets nothing, but no group with other options loads it.
+    Options(Options),
+}
+
+/// The options of a genesis on which stored data depends: times are in their unit, and mappings are at their hashes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Options {
+    pub fisco_semantics: bool,
+    pub evm_hash: EvmHash,
+}
+
+impl Options {
+    pub const fn of(genesis: &Genesis) -> Self {
+        Self {
+            fisco_semantics: genesis.evm_options.fisco_semantics,
+            evm_hash: genesis.evm_hash,
+        }
+    }
+}
+
+impl std::fmt::Display for Options {
+    /// Writes the options as fields of a Group.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let hash = if self.evm_hash == EvmHash::Sm3 {
+            "SM3"
+        } else {
+            "Keccak256"
+        };
+        write!(f, "fiscoSemantics: {} and evmHash: {hash}", self.fisco_semantics)
+    }
 }
 
 /// The reason why a snapshot cannot have an entry.
@@ -50,8 +83,8 @@ pub enum Entry {
 pub enum EntryError {
     #[error("account {0:#x}: {1}")]
     Account(Address, AccountFault),
-    #[error("a list of writers needs 1 to {WRITERS_MAX} different accounts")]
-    Writers,
+    #[error("this list of writers needs 1 to {0} different accounts")]
+    Writers(u64),
     #[error("{0} takes more than {ENTRY_BYTES_MAX} bytes; make it smaller")]
     TooLarge(String),
     #[error("an entry is malformed")]
@@ -83,6 +116,10 @@ impl Entry {
                 (3, [vec![contract], accounts].concat(), vec![], Bytes::new())
             }
             Self::TableWriters { table, accounts } => (4, accounts, vec![], table.into_bytes().into()),
+            Self::Options(options) => {
+                let flags = [options.fisco_semantics, options.evm_hash == EvmHash::Sm3];
+                (5, vec![], flags.map(U256::from).into(), Bytes::new())
+            }
         };
         alloy_rlp::encode(Record {
             kind,
@@ -116,6 +153,14 @@ impl Entry {
                 table: String::from_utf8(record.bytes.into()).map_err(|_| EntryError::Malformed)?,
                 accounts: accounts.to_vec(),
             },
+            (5, [], [fisco_semantics, is_sm3]) => Self::Options(Options {
+                fisco_semantics: !fisco_semantics.is_zero(),
+                evm_hash: if is_sm3.is_zero() {
+                    EvmHash::Keccak256
+                } else {
+                    EvmHash::Sm3
+                },
+            }),
             _ => return Err(EntryError::Malformed),
         };
         entry.check()?;
@@ -153,12 +198,13 @@ impl Entry {
             }
             Self::ContractWriters { contract, accounts } => {
                 check_address(contract, true).map_err(|fault| EntryError::Account(*contract, fault))?;
-                check_writers(accounts)
+                check_writers(WriterList::Contract(*contract), accounts)
             }
             Self::TableWriters { table, accounts } => {
                 stored_name(table.as_bytes()).map_err(|_| EntryError::Malformed)?;
-                check_writers(accounts)
+                check_writers(WriterList::Table(table), accounts)
             }
+            Self::Options(_) => Ok(()),
         }
     }
 
@@ -172,6 +218,7 @@ impl Entry {
             Self::Page(stored) => key(&CRUD, 1, &page_slot(stored).to_be_bytes::<32>()),
             Self::ContractWriters { contract, .. } => key(contract, 2, &[]),
             Self::TableWriters { table, .. } => key(&PERMISSION, 2, &[table.as_bytes(), &[0]].concat()),
+            Self::Options(_) => key(&Address::ZERO, 3, &[0]),
         }
     }
 
@@ -189,6 +236,7 @@ impl Entry {
         match self {
             Self::Account { .. } | Self::Slot { .. } | Self::Page(_) => 1,
             Self::ContractWriters { accounts, .. } | Self::TableWriters { accounts, .. } => 2 * accounts.len() + 2,
+            Self::Options(_) => 0,
         }
     }
 }
@@ -210,6 +258,7 @@ impl std::fmt::Display for Entry {
             }
             Self::ContractWriters { contract, .. } => write!(f, "the list of writers of {contract:#x}"),
             Self::TableWriters { table, .. } => write!(f, "the list of writers of the table {}", table.escape_debug()),
+            Self::Options(_) => write!(f, "the options"),
         }
     }
 }
@@ -220,8 +269,10 @@ pub(super) fn page_slot(stored: &[u8]) -> U256 {
     Page::decode(stored).map(slot).unwrap_or_default()
 }
 
-fn check_writers(accounts: &[Address]) -> Result<(), EntryError> {
+fn check_writers(list: WriterList<'_>, accounts: &[Address]) -> Result<(), EntryError> {
     let different: std::collections::BTreeSet<_> = accounts.iter().collect();
-    let is_valid = different.len() == accounts.len() && (1..=WRITERS_MAX).contains(&(accounts.len() as u64));
-    is_valid.then_some(()).ok_or(EntryError::Writers)
+    let is_valid = different.len() == accounts.len() && (1..=list.len_max()).contains(&(accounts.len() as u64));
+    is_valid
+        .then_some(())
+        .ok_or_else(|| EntryError::Writers(list.len_max()))
 }

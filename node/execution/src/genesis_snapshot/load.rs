@@ -1,9 +1,5 @@
 //! Loads a genesis snapshot through transactions, and refuses the transactions of users until that is complete.
-//!
-//! The account [`LOADER`] records the progress. Its slot 0 has the numbers of loaded and of all chunks, and slot `1 + n / 256`
-//! has one bit for each loaded chunk `n`.
 
-use alloy_primitives::address;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::CRUD;
 use althing_types::genesis::StateKind;
@@ -12,7 +8,8 @@ use revm::bytecode::Bytecode;
 use revm::context::JournalTr;
 use revm::state::Account as JournalAccount;
 
-use super::entry::{Entry, page_slot};
+use super::entry::{Entry, Options, page_slot};
+use super::progress::{LOADER, PROGRESS_SLOT, Progress, mark, missing_chunks};
 use super::tree::{leaf, proven_hash};
 use crate::evm_hash::code_hash;
 use crate::host::Host;
@@ -21,9 +18,6 @@ use crate::system::{self, WriterList};
 use crate::transaction::of_envelope;
 use crate::{InvalidReason, Rules};
 
-/// The address to which the chunks of a genesis snapshot are sent.
-pub const LOADER: Address = address!("0000000000000000000000000000000000001101");
-const PROGRESS_SLOT: U256 = U256::ZERO;
 /// The work of reading the account or slot that an entry replaces, which is that of a cold `SLOAD`.
 const READ_WORK: u64 = 2_100;
 /// The work for each byte of a chunk, which is the intrinsic gas of a byte of input.
@@ -39,81 +33,22 @@ pub(super) struct ChunkCall {
     pub(super) entries: Bytes,
 }
 
-/// How much of a genesis snapshot a state has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
-    pub loaded: u64,
-    /// The number of chunks in the snapshot, or 0 until one is loaded.
-    pub count: u64,
-}
-
-impl Progress {
-    /// Reads the progress from the state of a group whose genesis names a snapshot.
-    pub fn of(state: &dyn StateReader) -> Result<Self, StateError> {
-        state.storage(&LOADER, &PROGRESS_SLOT).map(Self::from_word)
-    }
-
-    pub const fn is_complete(&self) -> bool {
-        self.count > 0 && self.loaded == self.count
-    }
-
-    const fn from_word(word: U256) -> Self {
-        let [loaded, count, ..] = *word.as_limbs();
-        Self { loaded, count }
-    }
-}
-
-impl std::fmt::Display for Progress {
-    /// Explains why a group with this progress does not serve its users.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.count {
-            0 => write!(
-                f,
-                "the group waits for the snapshot that its genesis names; load it with `althing state load`"
-            ),
-            count => write!(
-                f,
-                "the group is loading the snapshot that its genesis names, and has {} of {count} chunks",
-                self.loaded
-            ),
-        }
-    }
-}
-
-/// Returns the slot of [`LOADER`] and the bit in it that mark the chunk at `index` as loaded.
-fn mark(index: u64) -> (U256, U256) {
-    (U256::from(1 + index / 256), U256::ONE << (index % 256))
-}
-
-/// Returns the first `limit` of `indexes` whose chunks `state` lacks.
-pub fn missing_chunks(
-    state: &dyn StateReader,
-    indexes: impl Iterator<Item = u64>,
-    limit: usize,
-) -> Result<Vec<u64>, StateError> {
-    let mut missing = Vec::new();
-    let mut known = (U256::ZERO, U256::ZERO);
-    for index in indexes {
-        let (slot, bit) = mark(index);
-        if known.0 != slot {
-            known = (slot, state.storage(&LOADER, &slot)?);
-        }
-        missing.extend((known.1 & bit).is_zero().then_some(index));
-        if missing.len() == limit {
-            break;
-        }
-    }
-    Ok(missing)
-}
-
 /// Decides which transactions a genesis snapshot allows in the block after a given state.
 #[derive(Clone, Copy, Debug)]
-pub struct Gate(Option<(B256, Progress)>);
+pub struct Gate(Option<((B256, Options), Progress)>);
+
+/// What a block does with a valid transaction.
+pub(crate) enum Treatment {
+    Execute,
+    Load(Chunk),
+    /// The transaction succeeds without running. It is an empty one to its own sender, whose code must not see a part of a state.
+    Skip,
+}
 
 impl Gate {
     /// Reads the progress from `state`, unless the genesis names no snapshot.
     pub fn of(rules: &Rules, state: &dyn StateReader) -> Result<Self, StateError> {
-        let with_progress = |hash| Ok((hash, Progress::of(state)?));
+        let with_progress = |named| Ok((named, Progress::of(state)?));
         rules.snapshot().map(with_progress).transpose().map(Self)
     }
 
@@ -129,17 +64,17 @@ impl Gate {
         recovered: &RecoveredTransaction,
     ) -> Result<Result<bool, InvalidReason>, StateError> {
         Ok(match self.check(recovered) {
-            Ok(Some(chunk)) if missing_chunks(state, std::iter::once(chunk.index), 1)?.is_empty() => {
+            Ok(Treatment::Load(chunk)) if missing_chunks(state, std::iter::once(chunk.index), 1)?.is_empty() => {
                 Err(InvalidReason::ChunkLoaded)
             }
-            checked => checked.map(|chunk| chunk.is_some()),
+            checked => checked.map(|treatment| matches!(treatment, Treatment::Load(_))),
         })
     }
 
-    /// Returns the chunk that a transaction loads, or `None` if the transaction is to be executed as usual.
-    pub(crate) fn check(&self, recovered: &RecoveredTransaction) -> Result<Option<Chunk>, InvalidReason> {
-        let Some((hash, progress)) = self.0 else {
-            return Ok(None);
+    /// Returns what a block does with a transaction, or why it cannot have it.
+    pub(crate) fn check(&self, recovered: &RecoveredTransaction) -> Result<Treatment, InvalidReason> {
+        let Some(((hash, options), progress)) = self.0 else {
+            return Ok(Treatment::Execute);
         };
         let transaction = &recovered.transaction;
         let is_chunk = transaction.to() == Some(LOADER);
@@ -147,14 +82,15 @@ impl Gate {
             return if is_chunk {
                 Err(InvalidReason::ChunkLoaded)
             } else {
-                Ok(None)
+                Ok(Treatment::Execute)
             };
         }
         // A FISCO transaction without value changes no account, so the snapshot's accounts are all that there are.
         let environment = of_envelope(transaction, recovered.sender, 0);
         match transaction.fisco().filter(|_| environment.value.is_zero()) {
-            Some(_) if is_chunk => Chunk::verify(&environment.data, hash).map(Some),
-            Some(_) if system::is_of_a_node(&environment) => Ok(None),
+            Some(_) if is_chunk => Chunk::verify(&environment.data, hash, options).map(Treatment::Load),
+            Some(_) if system::is_authorised_by_content(&environment) => Ok(Treatment::Execute),
+            Some(_) if system::is_of_a_node(&environment) => Ok(Treatment::Skip),
             _ => Err(InvalidReason::Loading(progress)),
         }
     }
@@ -169,7 +105,7 @@ pub(crate) struct Chunk {
 }
 
 impl Chunk {
-    fn verify(input: &[u8], hash: B256) -> Result<Self, InvalidReason> {
+    fn verify(input: &[u8], hash: B256, options: Options) -> Result<Self, InvalidReason> {
         let is_proven =
             |call: &ChunkCall| proven_hash(leaf(&call.entries), call.index, call.count, &call.proof) == Some(hash);
         let call = alloy_rlp::decode_exact(input).ok().filter(is_proven);
@@ -179,7 +115,14 @@ impl Chunk {
         while !rest.is_empty() {
             let invalid =
                 |error| InvalidReason::Other(format!("chunk {} of the snapshot is invalid: {error}", call.index));
-            entries.push(Entry::decode(&mut rest).map_err(invalid)?);
+            match Entry::decode(&mut rest).map_err(invalid)? {
+                Entry::Options(source) if source != options => {
+                    return Err(InvalidReason::Other(format!(
+                        "the snapshot is of a group with {source}, and this group has {options}; declare a new Group with the former"
+                    )));
+                }
+                entry => entries.push(entry),
+            }
         }
         Ok(Self {
             index: call.index,
@@ -253,6 +196,7 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
         }
         Entry::ContractWriters { contract, accounts } => WriterList::Contract(contract).add(host, &accounts),
         Entry::TableWriters { table, accounts } => WriterList::Table(&table).add(host, &accounts),
+        Entry::Options(_) => Ok(()),
     }
 }
 

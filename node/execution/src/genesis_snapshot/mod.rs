@@ -12,6 +12,7 @@
 //! - `entry`: the parts of a state, and which of them a snapshot may have.
 //! - `tree`, `file`: the snapshot's hash, the proofs, and the file.
 //! - `load`: which transactions are valid during the loading, and what a chunk changes.
+//! - `progress`: which chunks are loaded.
 //! - `export`: converts a group's state to entries.
 //! - `constructor`: runs the constructors of a Parity chain specification.
 //!
@@ -22,13 +23,15 @@ mod entry;
 mod export;
 mod file;
 mod load;
+mod progress;
 mod records;
 mod tree;
 
 pub use constructor::{ConstructorError, run_constructor};
-pub use entry::{ENTRY_BYTES_MAX, Entry, EntryError};
+pub use entry::{ENTRY_BYTES_MAX, Entry, EntryError, Options};
 pub use export::{export_account, export_slot};
 pub use file::{FileError, ReadAt, Reader, Writer};
-pub(crate) use load::Chunk;
-pub use load::{Gate, LOADER, Progress, missing_chunks};
-pub use records::{KeyRows, RecordError, TableSchema, managers, name_version};
+pub use load::Gate;
+pub(crate) use load::{Chunk, Treatment};
+pub use progress::{LOADER, Progress, missing_chunks};
+pub use records::{KeyRows, RecordError, TableSchema, frozen_count, managers, name_version};

@@ -7,7 +7,7 @@ use althing_governance::fisco_abi::{CNS, CNS_TABLE, DEPLOY_TABLE, LIFE_CYCLE, TA
 use althing_types::{Address, Bytes, U256};
 
 use super::entry::Entry;
-use crate::system::{MANAGERS_MAX, NAME_BYTES, Rows, creator_slot, manager_words, version_slot};
+use crate::system::{FROZEN_COUNT, MANAGERS_MAX, NAME_BYTES, Rows, creator_slot, manager_words, version_slot};
 use crate::tables::{Exception, Schema, check_key, page, row, stored_name};
 
 /// The reason why a table, a row, a name or a list of managers is refused.
@@ -17,13 +17,16 @@ pub enum RecordError {
     Table(String),
     #[error("a name and its version may each have {NAME_BYTES} bytes")]
     LongName,
-    #[error("a list of managers needs 1 to {MANAGERS_MAX} different accounts")]
+    #[error("a list of managers may have up to {MANAGERS_MAX} different accounts")]
     Managers,
 }
 
 impl From<Exception> for RecordError {
     fn from(exception: Exception) -> Self {
-        Self::Table(exception.to_string())
+        Self::Table(match exception {
+            Exception::UnknownField(name) => format!("the table has no field \"{name}\"; add it to valueFields"),
+            other => other.to_string(),
+        })
     }
 }
 
@@ -63,7 +66,7 @@ impl TableSchema {
                 "the row's key field differs from its key".to_owned(),
             ));
         }
-        Ok(page::encode_row(&fields))
+        Ok(page::checked_row(&fields)?)
     }
 
     /// Begins the rows under one key of this table.
@@ -150,21 +153,31 @@ pub fn name_version(name: &str, version: &str, address: Address, abi: &str) -> R
         ("address", &address),
         ("abi", abi),
     ];
-    Ok(page::encode_row(&row::fields_of(
-        fields.map(|(name, value)| (name, value.as_bytes())),
-    )))
+    let fields = row::fields_of(fields.map(|(name, value)| (name, value.as_bytes())));
+    Ok(page::checked_row(&fields)?)
 }
 
-/// Returns the entries that make `accounts` the managers of `contract`.
-pub fn managers(contract: Address, accounts: &[Address]) -> Result<Vec<Entry>, RecordError> {
+/// Returns the entries that make `accounts` the managers of `contract`, and that freeze it if `is_frozen`. A snapshot with frozen
+/// contracts also needs the entry of [`frozen_count`].
+pub fn managers(contract: Address, accounts: &[Address], is_frozen: bool) -> Result<Vec<Entry>, RecordError> {
     let different = BTreeSet::from_iter(accounts).len();
-    if different != accounts.len() || !(1..=MANAGERS_MAX).contains(&(different as u64)) {
+    if different != accounts.len() || different as u64 > MANAGERS_MAX {
         return Err(RecordError::Managers);
     }
-    let entry = |(slot, value)| Entry::Slot {
+    Ok(manager_words(contract, accounts, is_frozen)
+        .map(life_cycle_slot)
+        .collect())
+}
+
+/// Returns the entry that records how many contracts are frozen.
+pub fn frozen_count(count: u64) -> Entry {
+    life_cycle_slot((FROZEN_COUNT, U256::from(count)))
+}
+
+const fn life_cycle_slot((slot, value): (U256, U256)) -> Entry {
+    Entry::Slot {
         address: LIFE_CYCLE,
         slot,
         value,
-    };
-    Ok(manager_words(contract, accounts).map(entry).collect())
+    }
 }

@@ -29,7 +29,7 @@ const LAST_MANAGER: i32 = -51_907;
 pub(crate) const MANAGERS_MAX: u64 = 32;
 /// The slot with the number of frozen contracts. While it is zero, the check of whether a called contract is frozen
 /// reads nothing else.
-const FROZEN_COUNT: U256 = U256::ZERO;
+pub(crate) const FROZEN_COUNT: U256 = U256::ZERO;
 
 /// The authority on which a contract is changed. A vote ranks above a manager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,10 +87,14 @@ fn manager_slot(contract: Address, index: u64) -> U256 {
     record_slot(contract).wrapping_add(U256::from(index))
 }
 
-/// Returns the slots and values that make `accounts` the managers of a contract that is not frozen.
-pub(crate) fn manager_words(contract: Address, accounts: &[Address]) -> impl Iterator<Item = (U256, U256)> {
+/// Returns the slots and values that make `accounts` the managers of a contract. If it `is_frozen`, one of them can lift that.
+pub(crate) fn manager_words(
+    contract: Address,
+    accounts: &[Address],
+    is_frozen: bool,
+) -> impl Iterator<Item = (U256, U256)> {
     let record = Record {
-        frozen_by: None,
+        frozen_by: is_frozen.then_some(Authority::Manager),
         managers: accounts.len() as u64,
         first: accounts.first().copied().unwrap_or_default(),
     };

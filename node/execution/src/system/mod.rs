@@ -50,11 +50,11 @@ pub(crate) use contracts::parallel_config::Declaration;
 pub(crate) use contracts::{NEWEST_WITH_CONTRACT, is_contract, is_refused, later_addresses};
 pub(crate) use dispatch::Contracts;
 pub(crate) use governance_state::genesis_storage;
-pub(crate) use managers::{MANAGERS_MAX, manager_words};
+pub(crate) use managers::{FROZEN_COUNT, MANAGERS_MAX, manager_words};
 pub(crate) use rows::Rows;
 pub(crate) use selectors::canonical;
 pub(crate) use storage::peek;
-pub(crate) use table_writers::{WRITERS_MAX, WriterList};
+pub(crate) use table_writers::WriterList;
 pub(crate) use user_table::creator_slot;
 
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};

@@ -98,7 +98,7 @@ impl<'k> Rows<'k> {
 
     /// Appends a row under this key. It joins the last page if that has room.
     pub(super) fn append(&self, storage: &mut Storage<'_, '_>, fields: &Fields) -> Result<(), ContractError> {
-        let row = page::encode_row(fields);
+        let row = page::checked_row(fields)?;
         let last = self.last_page(storage)?;
         if last.is_empty() || row.len() >= PAGE_BYTES {
             return self.append_page(storage, fields).map(drop);
@@ -125,7 +125,7 @@ impl<'k> Rows<'k> {
     pub(super) fn append_page(&self, storage: &mut Storage<'_, '_>, fields: &Fields) -> Result<u64, ContractError> {
         let place = self.last_page(storage)?.end;
         storage.charge_done(fields_gas(fields.len()))?;
-        storage.write_bytes(CRUD, self.slot(place), self.page(place, &page::encode_row(fields)))?;
+        storage.write_bytes(CRUD, self.slot(place), self.page(place, &page::checked_row(fields)?))?;
         storage.write(TABLE_FACTORY, self.base, Self::last_page_word(&(place..place + 1)))?;
         Ok(place)
     }
@@ -188,7 +188,7 @@ impl<'k> Rows<'k> {
             let mut changed = Vec::new();
             for (place, fields) in selection.rows.range(old.first..end) {
                 storage.charge_done(fields_gas(fields.len()))?;
-                let row = page::encode_row(fields);
+                let row = page::checked_row(fields)?;
                 storage.hold(row.len())?;
                 changed.push(((place - old.first) as usize, row));
             }

@@ -25,7 +25,7 @@ const NEEDS_ANOTHER_VOTE: i32 = -51_004;
 const SEAT_IS_NO_OPERATOR: i32 = -52_005;
 
 /// The length up to which a table's list of writers can be extended. Operators are added even to a full list.
-pub(crate) const WRITERS_MAX: u64 = 768;
+pub(super) const WRITERS_MAX: u64 = 768;
 
 /// Returns the name under which a table is stored, or `None` if the name is invalid. The table need not exist yet, so
 /// that it can be restricted from its creation on.
@@ -92,6 +92,14 @@ pub(crate) enum WriterList<'a> {
 }
 
 impl WriterList<'_> {
+    /// Returns the maximum number of accounts in the list.
+    pub(crate) const fn len_max(self) -> u64 {
+        match self {
+            Self::Contract(_) => 64,
+            Self::Table(_) => WRITERS_MAX,
+        }
+    }
+
     fn stored(self) -> Table {
         match self {
             Self::Contract(contract) => Table::contract(contract),

@@ -15,6 +15,8 @@ pub(crate) enum Exception {
     LongKey(usize),
     #[error("-50006: a value may have 16777215 bytes")]
     LongValue,
+    #[error("-50006: a row may have {} bytes", super::page::ROW_BYTES_MAX)]
+    LongRow,
     #[error("-50007: the field \"{0}\" is named twice")]
     DuplicateField(Name),
     #[error("-50008: the table name \"{0}\" may contain only letters, digits, $, _ and @")]

@@ -12,6 +12,8 @@ use super::row::Fields;
 
 /// The size of the encoded rows in bytes up to which an insertion adds to the last page. A larger row gets a page of its own.
 pub(crate) const PAGE_BYTES: usize = 2 << 10;
+/// The maximum size of an encoded row in bytes. Its page must fit into one transaction, or the state could not be exported.
+pub(crate) const ROW_BYTES_MAX: usize = 480 << 10;
 /// The encoding of a removed row, which keeps the places of the later rows in its page.
 pub(crate) const REMOVED: &[u8] = &[EMPTY_LIST_CODE];
 
@@ -76,6 +78,13 @@ pub(crate) const fn has_room(rows: &[u8], row: &[u8]) -> bool {
 pub(crate) fn encode_row(fields: &Fields) -> Vec<u8> {
     let parts = fields.iter().flat_map(|(name, value)| [&name[..], &value[..]]);
     alloy_rlp::encode(parts.collect::<Vec<_>>())
+}
+
+/// Encodes a row that is to be stored, and fails if it is too large.
+pub(crate) fn checked_row(fields: &Fields) -> Result<Vec<u8>, super::Exception> {
+    Some(encode_row(fields))
+        .filter(|row| row.len() <= ROW_BYTES_MAX)
+        .ok_or(super::Exception::LongRow)
 }
 
 /// Iterates over the names and values of an encoded row, in order of name. The iteration ends at a malformed field.

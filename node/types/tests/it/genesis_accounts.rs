@@ -59,8 +59,6 @@ fn account_is_refused_with_the_rule_that_it_breaks() {
     for (address, mut account, words) in [
         (0x1000, json!({"balance": "1"}), "system contracts"),
         (0x5003, json!({"code": "0x00"}), "system contracts"),
-        (0x1_0000, json!({"balance": "1"}), "handles"),
-        (0xffff_ffff, json!({"balance": "1"}), "handles"),
         (1, json!({"code": "0x00"}), "precompiled"),
         (0x100, json!({"nonce": 1}), "precompiled"),
         (ALICE, json!({"balance": "1"}), "twice"),
@@ -88,7 +86,10 @@ fn account_is_refused_with_the_rule_that_it_breaks() {
         let error = accounts(json!([{"address": at(ALICE), "balance": "1"}, account])).unwrap_err();
         assert!(error.to_string().contains(words), "{words}: {error}");
     }
-    for address in [0, 1, 0x100, 0x8888, 0x1_0000_0000] {
+    let handle = althing_types::genesis::handle_address(1);
+    let error = accounts(json!([{"address": handle, "balance": "1"}])).unwrap_err();
+    assert!(error.to_string().contains("handles"), "{error}");
+    for address in [0, 1, 0x100, 0x8888, 0x1_0000, 0x1_8888, 0xffff_ffff] {
         accounts(json!([{"address": at(address), "balance": U256::MAX.to_string()}])).unwrap();
     }
 }

@@ -33,6 +33,15 @@ impl StatusContext<'_> {
         })
     }
 
+    /// Returns a finding if the member with the most blocks has not loaded the group's genesis snapshot.
+    pub(super) fn loading(&self, group: &GroupSnapshot) -> Option<Obstacle> {
+        let progress = crate::status::snapshot_progress(
+            self.reports_on(group)
+                .map(|(_, it)| (Some(it.height), it.loading.as_deref())),
+        )?;
+        Some(Obstacle::new(Reason::SnapshotNotLoaded, progress.to_owned()))
+    }
+
     /// Names the sealers that the group is waiting for, as text to append to a message. The text is empty if the nodes
     /// report none.
     pub(super) fn silent_note(&self, group: &GroupSnapshot) -> String {

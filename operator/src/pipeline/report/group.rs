@@ -332,7 +332,16 @@ impl StatusContext<'_> {
         let progress = group_progress(group, snapshot);
         let lacking = snapshot.filter(|snapshot| self.ctx.observed.queries_nodes && up(snapshot) < snapshot.quorum());
         let is_new = group.as_ref().is_ok_and(|facts| facts.is_new);
+        let loading = snapshot.and_then(|snapshot| self.loading(snapshot));
         match (progress, lacking) {
+            (
+                Progress::Ready
+                | Progress::Reconciling(Obstacle {
+                    reason: Reason::Progressing,
+                    ..
+                }),
+                None,
+            ) if let Some(loading) = loading => Progress::Reconciling(loading),
             // Ready means that clients can use the group.
             (
                 Progress::Ready

@@ -36,7 +36,7 @@ const NO_CONTRACT: i32 = -51_003;
 /// creating a table.
 const NAME_BYTES: usize = 62;
 /// The maximum number of permitted writers of one contract.
-const ROWS_OF_A_CONTRACT: u64 = 64;
+const ROWS_OF_A_CONTRACT: u64 = crate::system::WriterList::Contract(Address::ZERO).len_max();
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     if let Some(reply) = lists::run(governance, env, input) {

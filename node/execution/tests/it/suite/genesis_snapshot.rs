@@ -2,7 +2,8 @@
 
 use alloy_primitives::hex;
 use althing_execution::genesis_snapshot::{
-    Entry, FileError, LOADER, Progress, Reader, Writer, export_account, export_slot, missing_chunks, run_constructor,
+    Entry, FileError, LOADER, Options, Progress, Reader, Writer, export_account, export_slot, missing_chunks,
+    run_constructor,
 };
 use althing_execution::memory::MemoryState;
 use althing_execution::{
@@ -156,6 +157,49 @@ fn users_wait_until_the_block_after_the_last_chunk() {
     assert_eq!(group.block(&[chunk(1, &calls[1]), transfer()]), waits(2, 3));
     group.block(&[chunk(1, &calls[1])]).unwrap();
     group.block(&[transfer()]).unwrap();
+}
+
+/// An account with a delegation (EIP-7702) would otherwise run any code against the slots that have arrived so far.
+#[test]
+fn transaction_to_oneself_runs_no_code_during_the_loading() {
+    let mut entries = entries();
+    let with_code = |address, code: &[u8]| Entry::Account {
+        address,
+        nonce: 1,
+        balance: U256::ZERO,
+        code: Bytes::copy_from_slice(code),
+    };
+    let delegation = [&hex!("ef0100"), place(2).as_slice()].concat();
+    entries.splice(
+        0..0,
+        [
+            with_code(sender(2), &delegation),
+            with_code(place(2), &hex!("60015f55")),
+        ],
+    );
+    let mut group = Loading::of(&entries);
+    let calls = group.calls();
+    let to_oneself = |random_id| with_sender(request(random_id, Some(sender(2))), sender(2));
+    let has_run = |group: &Loading| group.state.slots(&sender(2)) > 0;
+    group.block(&[chunk(0, &calls[0]), to_oneself(1)]).unwrap();
+    group
+        .block(&[to_oneself(2), chunk(1, &calls[1]), chunk(2, &calls[2])])
+        .unwrap();
+    assert!(!has_run(&group));
+    group.block(&[to_oneself(3)]).unwrap();
+    assert!(has_run(&group));
+}
+
+#[test]
+fn snapshot_of_a_group_with_other_options_is_refused() {
+    let own = Options::of(&genesis(&[]));
+    Loading::of(&[Entry::Options(own)]).finish();
+    let mut group = Loading::of(&[Entry::Options(Options {
+        fisco_semantics: true,
+        ..own
+    })]);
+    let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
+    assert!(refusal.contains("is of a group with fiscoSemantics: true"), "{refusal}");
 }
 
 #[test]

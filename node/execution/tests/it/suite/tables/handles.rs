@@ -58,11 +58,14 @@ fn missing_table_is_address_zero_or_an_exception() {
 }
 
 #[test]
-fn handles_count_from_0x10001_in_each_transaction() {
+fn handles_count_from_1_in_each_transaction() {
     let mut tables = Tables::new();
     let opens = (tables.signer, Some(tables.script), script(&with_handles([])));
     for receipt in tables.chain.block(&[opens.clone(), opens]).receipts {
-        assert_eq!(receipt.output, Address::left_padding_from(&[1, 0, 3]).abi_encode());
+        assert_eq!(
+            receipt.output,
+            Address::from(hex!("1001000000000000000000000000000000000003")).abi_encode()
+        );
     }
 }
 

@@ -4,7 +4,7 @@ use althing_execution::genesis_snapshot::{self as snapshot, KeyRows, TableSchema
 use althing_execution::{LIFE_CYCLE, PERMISSION};
 
 use super::super::genesis_snapshot::{Loading, export};
-use super::super::lifecycle::freeze;
+use super::super::lifecycle::{freeze, unfreeze};
 use super::super::permission::{grant_write, insert as grant};
 use super::*;
 
@@ -61,11 +61,48 @@ fn imported_records_are_what_the_system_contracts_store() {
         imported.extend(versions.push_version(&snapshot::name_version("Shop", version, place(1), "[]").unwrap()));
     }
     imported.extend(versions.finish());
-    imported.extend(snapshot::managers(tables.script, &[tables.signer]).unwrap());
+    imported.extend(snapshot::managers(tables.script, &[tables.signer], false).unwrap());
     imported.sort_by_key(snapshot::Entry::key);
     let mut stored = export(&tables.chain.state);
     stored.retain(|entry| !matches!(entry, snapshot::Entry::Account { .. }));
     assert_eq!(imported, stored);
+}
+
+#[test]
+fn imported_contract_stays_frozen_until_its_manager_lifts_that() {
+    let mut entries = snapshot::managers(place(1), &[sender(9)], true).unwrap();
+    entries.push(snapshot::frozen_count(1));
+    entries.push(snapshot::Entry::Account {
+        address: place(1),
+        nonce: 1,
+        balance: U256::ZERO,
+        code: STORE.into(),
+    });
+    let mut tables = Tables::new();
+    tables.chain.state = Loading::of(&entries).finish();
+    tables.chain.nonces.clear();
+    assert_eq!(tables.run(&[(place(1), words(&[1, 2]))]).0, status::CONTRACT_FROZEN);
+    assert_eq!(tables.code(&[(LIFE_CYCLE, unfreeze(place(1)))]), 1);
+    assert_eq!(tables.run(&[(place(1), words(&[1, 2]))]).0, status::OK);
+}
+
+/// Otherwise one user could make a row that keeps the whole state from being moved.
+#[test]
+fn largest_row_can_be_loaded_and_no_update_makes_it_larger() {
+    let mut tables = Tables::new();
+    tables.chain.state = Loading::of(&table_with(None, ["v".repeat((480 << 10) - 20)])).finish();
+    let grow = update("k", &format!(r#"{{"b":"{}"}}"#, "w".repeat(20)), "{}");
+    let Ok(CallOutcome::Revert { output, .. }) = tables.call(grow, &StateOverrides::default()) else {
+        panic!("the row has grown")
+    };
+    assert!(
+        decode_revert_reason(&output)
+            .unwrap()
+            .starts_with("-50006: a row may have")
+    );
+    let (schema, _) = TableSchema::new("t", "id", "a", None).unwrap();
+    let too_large = [(Bytes::from_static(b"a"), vec![0; 480 << 10].into())];
+    assert!(schema.row(b"k", too_large.into()).is_err());
 }
 
 #[test]

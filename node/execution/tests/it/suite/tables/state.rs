@@ -99,8 +99,8 @@ fn select_pays_for_its_rows_and_bytes_and_for_no_others() {
     tables.fill("l", &["1".repeat(10_001)]);
     tables.fill("p", &vec!["1".repeat(2_100); 20]);
     assert_eq!(tables.work(select("k", unmatched)), alone);
-    // All rows are in one page. Each has 8 bytes, and is examined.
-    assert_eq!(tables.work(select("m", unmatched)) - alone, 100 * (8 * 4 + 16) + 2 * 4);
+    // All rows are in one page. Each has 7 bytes, and is examined.
+    assert_eq!(tables.work(select("m", unmatched)) - alone, 100 * (7 * 4 + 16) + 2 * 4);
     assert!(tables.work(select("l", unmatched)) >= alone + 40_000);
     let first_row = r#"{"limit":{"limit":"0,1"}}"#;
     assert!(tables.work(select("p", first_row)) < tables.work(select("p", unmatched)) / 5);
