@@ -130,6 +130,9 @@ const CLUSTER: &[&str] = &[
     "backup verify -n trade node-0",
     "restore -n trade --identity backup.key --recover",
     "restore -n trade trade.age --identity backup.key",
+    "state import dump.json --out token.snapshot --block 1200",
+    "state export --group main --out main.snapshot",
+    "state load main.snapshot --group successor",
     "completion zsh >~/.zfunc/_kubectl-althing",
     "man ~/.local/share/man/man1",
 ];

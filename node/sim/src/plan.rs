@@ -230,11 +230,12 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     }
 
     let mut features: BTreeSet<Feature> = options.features.iter().copied().collect();
-    features.extend(
-        Feature::value_variants()
-            .iter()
-            .filter(|feature| random.per_mille(chance_of(**feature))),
-    );
+    let is_drawn = |feature: &&Feature| match feature {
+        // It has a stream of its own, so that the runs without it stay those that the mutants and the tests know.
+        Feature::GenesisSnapshot => random.clone().fork().per_mille(chance_of(**feature)),
+        _ => random.per_mille(chance_of(**feature)),
+    };
+    features.extend(Feature::value_variants().iter().filter(is_drawn));
     let all_protocols = PROTOCOLS.map(|(protocol, _)| protocol);
     let named: Vec<Feature> = all_protocols
         .into_iter()

@@ -85,10 +85,15 @@ mod tests {
             (0x1010, &[TableFactory::TableFactoryCalls::SIGNATURES]),
             (0x1100, &[FUNCTIONS]),
             (0x5002, &[DagTransfer::DagTransferCalls::SIGNATURES]),
-            (0x1_0007, &handles),
+            (HANDLES, &handles),
         ];
         for (number, interfaces) in served {
-            let functions = system_contract(at(number)).unwrap().abi.functions();
+            let address = if number == HANDLES {
+                althing_types::genesis::handle_address(7)
+            } else {
+                at(number)
+            };
+            let functions = system_contract(address).unwrap().abi.functions();
             let listed: BTreeSet<_> = functions.map(|function| function.signature()).collect();
             assert_eq!(
                 listed,

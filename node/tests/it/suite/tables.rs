@@ -45,7 +45,7 @@ fn rows_of_every_height_are_read_after_a_restart() {
         assert!(found == ["[]", &row(&large), &row("small"), "[]"], "{state}");
         if state == "mpt" {
             let proof = running.ask("eth_getProof", json!([CRUD, [keccak256("u_t/k")], heights[2]]));
-            let row = hex!("d9 83755f74 6b 880000000000000000 61 85736d616c6c 826964 6b");
+            let row = hex!("da 83755f74 6b 880000000000000000 cb 61 85736d616c6c 826964 6b");
             let proved = &proof["result"]["storageProof"][0]["value"];
             assert_eq!(*proved, json!(U256::from_be_bytes(keccak256(row).0)), "{proof}");
         }

@@ -117,7 +117,7 @@ fn challenge_reaches_only_the_checked_connection() {
         0,
         FromApplication::Request {
             seq: SEQ,
-            body: body(&topic, "\u{2}a transaction"),
+            body: body(&topic, "\u{2}a transaction with an address"),
         },
     );
     assert_eq!(nodes.take(0), [failure(100), failure(100)]);

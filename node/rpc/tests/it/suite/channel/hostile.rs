@@ -19,7 +19,7 @@ async fn malformed_frame_ends_its_connection() {
     for bytes in [
         header(41, RPC, 1),
         header(u32::MAX, RPC, 1),
-        frame(HANDSHAKE, "{}"),
+        frame(HANDSHAKE, "{"),
         frame(HANDSHAKE, r#"{"minimumSupport":4,"maximumSupport":5}"#),
         frame(TOPICS, "[1]"),
     ] {
