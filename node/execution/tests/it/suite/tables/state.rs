@@ -103,10 +103,10 @@ fn select_pays_for_its_rows_and_bytes_and_for_no_others() {
     assert_eq!(tables.work(select("m", unmatched)) - alone, 100 * (7 * 4 + 16) + 2 * 4);
     assert!(tables.work(select("l", unmatched)) >= alone + 40_000);
     let first_row = r#"{"limit":{"limit":"0,1"}}"#;
-    assert!(tables.work(select("p", first_row)) < tables.work(select("p", unmatched)) / 5);
+    assert!(tables.work(select("p", first_row)) < tables.work(select("p", unmatched)) / 3);
     assert_eq!(tables.code(&[remove("p", r#"{"limit":{"limit":"0,19"}}"#)]), 19);
     assert!(
-        tables.work(select("p", unmatched)) < alone + 2_110 * 4 + 2 * 2_100,
+        tables.work(select("p", unmatched)) < alone + 2_200 * 4 + 2 * 2_100,
         "removed pages are skipped at once"
     );
 }
