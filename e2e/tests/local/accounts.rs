@@ -28,7 +28,9 @@ async fn account_funded_in_the_genesis_pays_another() {
     std::fs::write(desk.folder().join("genesis.json"), block("json", 0)).unwrap();
     let said = run(&format!("exec 2>&1\n{}", block("sh", 2))).await;
     assert!(said.contains(&format!("0x{:064x}", 42)), "{said}");
-    assert_eq!(said.matches(block("text", 1).trim()).count(), 2, "{said}");
+    // The conversion warns of the key, and then `up` does.
+    assert!(said.contains("73 has a well-known private key"), "{said}");
+    assert_eq!(said.matches(block("text", 1).trim()).count(), 1, "{said}");
     let said = run("althing doctor || true").await;
     assert!(said.contains("it has a well-known key"), "{said}");
 }
