@@ -127,11 +127,18 @@ impl Start {
     /// Returns the signed records of the vote log that must be restored. It leaves out the heights at which the node
     /// must not vote because it may have lost votes. Records there are not needed, and may have been signed for an
     /// abandoned branch of the chain.
+    ///
+    /// It also leaves out the votes under a recovery that the ledger has not reached. They have that recovery's sealers and
+    /// signing domain, which this start does not know. The host makes the node abstain at their heights.
     pub(crate) fn votes(&self) -> Vec<Record> {
         let through = self.abstain_through.or_else(|| Record::abstention(&self.log));
         let through = through.filter(|through| *through != u64::MAX).unwrap_or(0);
         let mut votes = Record::in_force(self.log.clone());
         votes.retain(|record| record.height() > through);
+        let mut bases = Record::recovery_bases(&self.log).into_iter();
+        if let Some(base) = bases.find(|base| *base > self.head.height) {
+            votes.retain(|record| record.height() <= base || record.height() == Record::LASTING);
+        }
         votes
     }
 }

@@ -105,6 +105,19 @@ impl Record {
         })
     }
 
+    /// Returns the heights of the blocks from which the recoveries in `log` restart the chain, in ascending order. A
+    /// recovery is left out if a later one has abandoned its branch.
+    pub fn recovery_bases(log: &[Self]) -> Vec<u64> {
+        let mut bases = Vec::new();
+        for record in log {
+            if let Self::Recovered(recovery) = record {
+                bases.retain(|base| *base < recovery.height);
+                bases.push(recovery.height);
+            }
+        }
+        bases
+    }
+
     /// Returns the height through which the node must not vote according to the log's last `Abstain` record, if it has
     /// one.
     pub fn abstention(log: &[Self]) -> Option<u64> {

@@ -50,6 +50,8 @@ pub struct Abstention {
     /// The greatest height at which a recovery from quorum loss takes effect, among those in the vote log at process
     /// start; 0 if there was none.
     recovered: u64,
+    /// The heights from which the recoveries in the vote log at process start restart the chain, unless they are abandoned.
+    recovery_bases: Vec<u64>,
     /// The last height at which the node must not vote after a pending consensus restart. The restart waits until the
     /// decided block is written to the ledger.
     deferred: Option<u64>,
@@ -69,6 +71,7 @@ impl Abstention {
             forgotten: Record::forgotten(log),
             found: Record::abstention(log).unwrap_or(OPEN),
             recovered: recovered.max().unwrap_or(0),
+            recovery_bases: Record::recovery_bases(log),
             deferred: None,
         }
     }
@@ -87,10 +90,13 @@ impl Abstention {
     ///
     /// The result normally covers only the votes that were pruned from the log. Later votes stay binding, so that a
     /// group that needs them can make progress. If a recovery takes effect above `head`, however, it is unknown which
-    /// branch they were signed for, so the result covers them too.
+    /// branch they were signed for, so the result covers them too. It always covers the votes under a logged recovery
+    /// that restarts the chain above `head`, because the consensus cannot restore those.
     pub fn behind(&self, through: Option<u64>, head: u64, installed: Option<u64>) -> Option<u64> {
         let through = through.unwrap_or(self.found);
+        let is_unreached = |base: &u64| head < *base && *base < self.voted_through;
         let needed = match through.max(self.forgotten) {
+            needed if self.recovery_bases.iter().any(is_unreached) => needed.max(self.voted_through),
             needed if needed <= head => return None,
             needed if self.recovered.max(installed.unwrap_or(0)) > head => needed.max(self.voted_through),
             needed => needed,
@@ -202,6 +208,8 @@ impl Abstention {
 
 #[cfg(test)]
 mod tests {
+    use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
+
     use super::*;
 
     const END: AbstentionEnd = AbstentionEnd { through: 5, losses: 0 };
@@ -246,6 +254,35 @@ mod tests {
         assert_eq!(restored.behind(Some(OPEN), 3, Some(4)), None);
         log.push(restored.freed(3));
         assert_eq!(Abstention::new(&log, 3).behind(None, 3, Some(4)), None);
+    }
+
+    /// The node was an observer until the recovery, so its log has pruned no vote that would show the loss of the ledger.
+    #[test]
+    fn votes_under_a_recovery_above_the_ledger_are_covered() {
+        let recovered = |height| {
+            Record::Recovered(Box::new(Recovery {
+                genesis: B256::ZERO,
+                group: GroupId::try_from(1).unwrap(),
+                height,
+                block: B256::ZERO,
+                replaces: None,
+                incarnations: vec![],
+                earlier: vec![],
+                sealers: SealerSet::new(vec![NodeId::new([1; 64])]),
+                signatures: vec![],
+            }))
+        };
+        let vote = |height| Record::Signed {
+            height,
+            bytes: vec![].into(),
+        };
+        let behind = |log: &[Record], head| Abstention::new(log, head).behind(None, head, None);
+        let mut log = vec![Record::Abstain { through: 0 }, recovered(6)];
+        assert_eq!(behind(&log, 0), None, "it has not voted");
+        log.push(vote(7));
+        assert_eq!([0, 5, 6].map(|head| behind(&log, head)), [Some(7), Some(7), None]);
+        log.extend([recovered(4), vote(5)]);
+        assert_eq!(behind(&log, 4), None, "the later recovery has voided the vote");
     }
 
     #[test]
