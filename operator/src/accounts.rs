@@ -32,7 +32,7 @@ pub fn of_spec(spec: &[GenesisAccount]) -> Outcome<Accounts> {
 
 /// Returns a warning that lists the genesis accounts whose private key is publicly known, or `None` if there are none.
 pub fn key_warning(accounts: &Accounts) -> Option<String> {
-    let known = accounts.iter().filter(|(address, _)| WELL_KNOWN.contains(*address));
+    let known = accounts.iter().filter(|(address, _)| has_well_known_key(address));
     let known: Vec<_> = known.map(|(address, _)| format!("{address:#x}")).collect();
     (!known.is_empty()).then(|| {
         format!(

@@ -15,7 +15,7 @@ use revm::primitives::hardfork::SpecId;
 
 use crate::BlockContext;
 use crate::evm_hash::hash_of;
-use crate::genesis_snapshot::Options;
+use crate::genesis_snapshot::Expected;
 use crate::versions::{Revision, UnknownProtocolVersion, Versions};
 
 /// The value of the `PREVRANDAO` opcode. It is constant, because the sealers share no randomness before a block exists,
@@ -41,7 +41,7 @@ pub struct Rules {
     evm_hash: HashFn,
     options: EvmOptions,
     state: StateKind,
-    snapshot: Option<(B256, Options)>,
+    snapshot: Option<Expected>,
 }
 
 impl Rules {
@@ -57,7 +57,7 @@ impl Rules {
         let first = Self {
             versions,
             options: genesis.evm_options,
-            snapshot: genesis.snapshot.map(|snapshot| (snapshot.hash, Options::of(genesis))),
+            snapshot: Expected::of(genesis),
             ..Self::of_version(1, suite, genesis.evm_hash)?.with_state(genesis.state)
         };
         first.at(genesis.protocol_version)
@@ -131,8 +131,8 @@ impl Rules {
         self.state
     }
 
-    /// Returns the hash of the snapshot that the genesis names, if any, with the options that it must have been made for.
-    pub(crate) const fn snapshot(&self) -> Option<(B256, Options)> {
+    /// Returns the snapshot that the genesis names, if any.
+    pub(crate) const fn snapshot(&self) -> Option<Expected> {
         self.snapshot
     }
 

@@ -3,7 +3,7 @@
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::CRUD;
 use althing_types::genesis::StateKind;
-use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateError, StateReader, U256};
+use althing_types::{Address, B256, Bytes, Genesis, RecoveredTransaction, StateError, StateReader, U256};
 use revm::bytecode::Bytecode;
 use revm::context::JournalTr;
 use revm::state::Account as JournalAccount;
@@ -33,9 +33,28 @@ pub(super) struct ChunkCall {
     pub(super) entries: Bytes,
 }
 
+/// The snapshot that a genesis names, and the properties of the group that the snapshot must fit.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Expected {
+    hash: B256,
+    options: Options,
+    has_committee: bool,
+}
+
+impl Expected {
+    /// Returns `None` if `genesis` names no snapshot.
+    pub(crate) fn of(genesis: &Genesis) -> Option<Self> {
+        genesis.snapshot.map(|snapshot| Self {
+            hash: snapshot.hash,
+            options: Options::of(genesis),
+            has_committee: !genesis.committee.seats.is_empty(),
+        })
+    }
+}
+
 /// Decides which transactions a genesis snapshot allows in the block after a given state.
 #[derive(Clone, Copy, Debug)]
-pub struct Gate(Option<((B256, Options), Progress)>);
+pub struct Gate(Option<(Expected, Progress)>);
 
 /// What a block does with a valid transaction.
 pub(crate) enum Treatment {
@@ -73,7 +92,7 @@ impl Gate {
 
     /// Returns what a block does with a transaction, or why it cannot have it.
     pub(crate) fn check(&self, recovered: &RecoveredTransaction) -> Result<Treatment, InvalidReason> {
-        let Some(((hash, options), progress)) = self.0 else {
+        let Some((expected, progress)) = self.0 else {
             return Ok(Treatment::Execute);
         };
         let transaction = &recovered.transaction;
@@ -88,7 +107,7 @@ impl Gate {
         // A FISCO transaction without value changes no account, so the snapshot's accounts are all that there are.
         let environment = of_envelope(transaction, recovered.sender, 0);
         match transaction.fisco().filter(|_| environment.value.is_zero()) {
-            Some(_) if is_chunk => Chunk::verify(&environment.data, hash, options).map(Treatment::Load),
+            Some(_) if is_chunk => Chunk::verify(&environment.data, expected).map(Treatment::Load),
             Some(_) if system::is_authorised_by_content(&environment) => Ok(Treatment::Execute),
             Some(_) if system::is_of_a_node(&environment) => Ok(Treatment::Skip),
             _ => Err(InvalidReason::Loading(progress)),
@@ -105,7 +124,8 @@ pub(crate) struct Chunk {
 }
 
 impl Chunk {
-    fn verify(input: &[u8], hash: B256, options: Options) -> Result<Self, InvalidReason> {
+    fn verify(input: &[u8], expected: Expected) -> Result<Self, InvalidReason> {
+        let Expected { hash, options, .. } = expected;
         let is_proven =
             |call: &ChunkCall| proven_hash(leaf(&call.entries), call.index, call.count, &call.proof) == Some(hash);
         let call = alloy_rlp::decode_exact(input).ok().filter(is_proven);
@@ -119,6 +139,11 @@ impl Chunk {
                 Entry::Options(source) if source != options => {
                     return Err(InvalidReason::Other(format!(
                         "the snapshot is of a group with {source}, and this group has {options}; declare a new Group with the former"
+                    )));
+                }
+                entry @ (Entry::ContractWriters { .. } | Entry::TableWriters { .. }) if !expected.has_committee => {
+                    return Err(InvalidReason::Other(format!(
+                        "the snapshot has {entry}, which only a committee can protect; declare a new Group with spec.genesis.committee"
                     )));
                 }
                 entry => entries.push(entry),

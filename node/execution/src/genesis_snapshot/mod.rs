@@ -32,6 +32,6 @@ pub use entry::{ENTRY_BYTES_MAX, Entry, EntryError, Options};
 pub use export::{export_account, export_slot};
 pub use file::{FileError, ReadAt, Reader, Writer};
 pub use load::Gate;
-pub(crate) use load::{Chunk, Treatment};
+pub(crate) use load::{Chunk, Expected, Treatment};
 pub use progress::{LOADER, Progress, missing_chunks};
 pub use records::{KeyRows, RecordError, TableSchema, frozen_count, managers, name_version};

@@ -9,7 +9,7 @@ use althing_execution::memory::MemoryState;
 use althing_execution::{
     CONSENSUS, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes, status,
 };
-use althing_types::genesis::GenesisSnapshot;
+use althing_types::genesis::{Committee, GenesisSnapshot, Seat};
 use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, RecoveredTransaction, StateReader, U256};
 use proptest::prelude::*;
 
@@ -38,6 +38,20 @@ pub(crate) struct Loading {
 
 impl Loading {
     pub(crate) fn of(entries: &[Entry]) -> Self {
+        Self::in_group(entries, genesis(&[]))
+    }
+
+    pub(crate) fn with_committee(entries: &[Entry]) -> Self {
+        let seats = vec![Seat {
+            account: Address::repeat_byte(0xc0),
+            weight: 1,
+        }];
+        let mut genesis = genesis(&[]);
+        genesis.committee = Committee { seats, threshold: 50 };
+        Self::in_group(entries, genesis)
+    }
+
+    fn in_group(entries: &[Entry], genesis: Genesis) -> Self {
         let mut file = Vec::new();
         let mut writer = Writer::new(&mut file).unwrap();
         for entry in entries {
@@ -50,7 +64,7 @@ impl Loading {
                 source_block: None,
                 source_block_hash: None,
             }),
-            ..genesis(&[])
+            ..genesis
         };
         Self {
             rules: Rules::of_genesis(&genesis, suite()).unwrap(),
@@ -200,6 +214,27 @@ fn snapshot_of_a_group_with_other_options_is_refused() {
     })]);
     let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
     assert!(refusal.contains("is of a group with fiscoSemantics: true"), "{refusal}");
+}
+
+#[test]
+fn lists_of_writers_are_loaded_only_into_a_group_with_a_committee() {
+    let accounts = || vec![sender(7)];
+    for entry in [
+        Entry::ContractWriters {
+            contract: place(1),
+            accounts: accounts(),
+        },
+        Entry::TableWriters {
+            table: "u_t".to_owned(),
+            accounts: accounts(),
+        },
+    ] {
+        let entries = [entry];
+        Loading::with_committee(&entries).finish();
+        let mut group = Loading::of(&entries);
+        let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
+        assert!(refusal.contains("only a committee can protect"), "{refusal}");
+    }
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn exported_state_continues_with_its_rows_names_and_rights() {
     tables.chain.code(7, PERMISSION, grant_write(restricted, sender(7)));
 
     let entries = export(&tables.chain.state);
-    tables.chain.state = Loading::of(&entries).finish();
+    tables.chain.state = Loading::with_committee(&entries).finish();
     assert_eq!(export(&tables.chain.state), entries);
     assert_eq!(tables.column("k", "{}"), [&values[..50], &values[250..]].concat());
     assert_eq!(tables.code(&[register("Shop", "1", &address, "[]")]), -51_200);
