@@ -17,6 +17,10 @@ interface IMultisig {
     function validatorsAndThreshold(bytes calldata message) external view returns (address[] memory, uint8);
 }
 
+interface ISafe {
+    function checkSignatures(bytes32 hash, bytes calldata data, bytes calldata signatures) external view;
+}
+
 interface IToken {
     function balanceOf(address account) external view returns (uint256);
     function transfer(address to, uint256 amount) external returns (bool);
@@ -88,6 +92,10 @@ contract Hook {
     uint256 private constant MESSAGE_BYTES = 141;
     uint8 private constant MESSAGE_VERSION = 3;
     uint256 private constant BASIS_POINTS_MAX = 1000;
+    /// The offset of the refund address in Hyperlane's metadata for hooks. The router puts the sender of a transfer there.
+    uint256 private constant REFUND_ADDRESS_OFFSET = 66;
+    bytes32 private constant DOMAIN_TYPE = keccak256("EIP712Domain(uint256 chainId,address verifyingContract)");
+    bytes32 private constant PAUSE_TYPE = keccak256("EmergencyPause(uint64 nonce)");
     /// The slot of transient storage that is 1 once the lock has begun a payment in the present transaction.
     uint256 private constant HAS_PAID_SLOT = 0;
 
@@ -106,10 +114,14 @@ contract Hook {
     uint64 public epoch;
     /// The number of the block in which the present epoch began.
     uint64 public epochBegan = uint64(block.number);
-    bool public paused;
-    /// Whether the present pause is an emergency pause. Agents never end one.
-    bool public isEmergency;
+    /// The pause that follows the agencies' manifests. A new bridge is paused, so that it takes no deposit under settings that
+    /// only its deployer has chosen.
+    bool private isPaused = true;
+    /// The number of emergency pauses so far, which is the nonce of the next one.
+    uint64 public emergencyNonce;
     bool private restricted;
+    /// The id of the present emergency pause, or 0. Agents never end one.
+    bytes32 public emergency;
     address[] private allowed;
     /// The index of an account in `allowed`, plus 1.
     mapping(address => uint256) private position;
@@ -122,6 +134,8 @@ contract Hook {
     uint256 private locked;
 
     Departure[] private departures;
+    /// The account that has paid for each departure, by nonce.
+    mapping(uint256 => address) public senders;
     Arrival[] private arrivals;
     /// One bit for each nonce that has arrived, by epoch and then by the nonce divided by 256.
     mapping(uint64 => mapping(uint256 => uint256)) private usedNonces;
@@ -134,7 +148,8 @@ contract Hook {
     event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 epoch, bytes32 r, bytes32 s, uint8 v);
     event EpochBegan(uint64 epoch);
     event Configured(Limits limits, Fee fee, bool restricted, address[] added, address[] removed);
-    event PauseSet(bool paused, bool isEmergency);
+    event PauseSet(bool paused);
+    event EmergencySet(bytes32 id);
     event Cancelled(bytes32 indexed id);
     event Released(address indexed recipient, uint256 amount);
 
@@ -176,16 +191,28 @@ contract Hook {
     }
 
     function setPaused(bool paused_) external onlySafe {
-        paused = paused_;
-        isEmergency = false;
-        emit PauseSet(paused_, false);
+        isPaused = paused_;
+        emit PauseSet(paused_);
     }
 
-    /// Pauses this side until the agencies resume it by hand, whatever their manifests say.
-    function pauseForEmergency() external onlySafe {
-        paused = true;
-        isEmergency = true;
-        emit PauseSet(true, true);
+    /// Pauses this side until `endEmergency`. It needs the signatures of the Safe's owners, but is no transaction of the Safe.
+    /// One agency could otherwise void the signatures, by executing another transaction that has the same nonce.
+    function pauseForEmergency(bytes calldata signatures) external {
+        bytes32 domain = keccak256(abi.encode(DOMAIN_TYPE, chainId, address(this)));
+        bytes32 hash = keccak256(abi.encodePacked("\x19\x01", domain, keccak256(abi.encode(PAUSE_TYPE, emergencyNonce))));
+        ISafe(owner).checkSignatures(hash, "", signatures);
+        emergencyNonce++;
+        // A chain that loses blocks also loses the nonce. The block makes the id differ from that of a lost pause.
+        emergency = keccak256(abi.encode(hash, blockhash(block.number - 1), block.timestamp));
+        emit EmergencySet(emergency);
+    }
+
+    /// Ends the emergency pause `id`. The signatures for that cannot end a later pause.
+    // slither-disable-next-line timestamp,incorrect-equality
+    function endEmergency(bytes32 id) external onlySafe {
+        require(id == emergency, "this is not the present emergency pause");
+        emergency = 0;
+        emit EmergencySet(0);
     }
 
     function beginEpoch(uint64 epoch_) external onlySafe {
@@ -195,8 +222,9 @@ contract Hook {
         emit EpochBegan(epoch_);
     }
 
-    /// Makes sure that the transfer `id` is never delivered here, so that its origin can refund it.
-    function cancel(bytes32 id) external onlySafe {
+    /// Makes sure that a transfer from the other side is never delivered here, so that its origin can refund it.
+    function cancel(uint32 nonce, address recipient, uint256 amount) external onlySafe {
+        bytes32 id = keccak256(arrivingMessage(nonce, recipient, amount));
         require(!IMailbox(mailbox).delivered(id) && !cancelled[id], "the transfer is already delivered or cancelled");
         recordCancellation(id);
     }
@@ -217,10 +245,8 @@ contract Hook {
     /// Pays locked tokens, or mints wrapped ones, without a transfer. Neither a pause nor a limit applies.
     function release(address recipient, uint256 amount) public onlySafe {
         requireRecipient(word(recipient));
-        (uint32 domain, bytes32 peer) = otherSide();
-        bytes memory header = abi.encodePacked(MESSAGE_VERSION, uint32(0), domain, peer, IMailbox(mailbox).localDomain(), word(router));
         // The router ignores the counter. It makes the message unique, and longer than that of any transfer.
-        bytes memory message = abi.encodePacked(header, word(recipient), amount, releases++);
+        bytes memory message = abi.encodePacked(arrivingMessage(0, recipient, amount), releases++);
         // The mailbox delivers an id only once, so this value needs no reset.
         releasing = keccak256(message);
         unlock(amount);
@@ -238,7 +264,7 @@ contract Hook {
     // What the mailbox and the router call
 
     /// Checks and records a transfer that leaves.
-    function postDispatch(bytes calldata, bytes calldata message) external {
+    function postDispatch(bytes calldata metadata, bytes calldata message) external {
         requireTransfer(message, 9);
         uint256 nonce = uint32(bytes4(message[1:5]));
         // A mailbox calls two hooks, and this contract is both.
@@ -249,6 +275,7 @@ contract Hook {
         check(recipient, amount);
         use(leaving, amount);
         departures.push(Departure(address(uint160(uint256(recipient))), uint64(block.number), uint128(amount)));
+        if (metadata.length >= REFUND_ADDRESS_OFFSET + 20) senders[nonce] = address(bytes20(metadata[REFUND_ADDRESS_OFFSET:]));
         if (token == address(0)) return;
         // A token may call a recipient before it moves the payment. The amount that is about to leave would then pass for a
         // surplus, and hide a deposit that has arrived short.
@@ -320,6 +347,12 @@ contract Hook {
         require(amount <= room(leaving), "the amount is above what is left of the daily limit");
     }
 
+    /// Returns whether either kind of pause is in force.
+    // slither-disable-next-line timestamp
+    function paused() public view returns (bool) {
+        return isPaused || emergency != 0;
+    }
+
     /// Returns the amounts that may leave and arrive now.
     function left() external view returns (uint256 toLeave, uint256 toArrive) {
         return (room(leaving), room(arriving));
@@ -387,6 +420,13 @@ contract Hook {
         peer = IRouter(router).routers(domain);
     }
 
+    /// Returns Hyperlane's message for a transfer from the other side.
+    function arrivingMessage(uint32 nonce, address recipient, uint256 amount) private view returns (bytes memory) {
+        (uint32 domain, bytes32 peer) = otherSide();
+        bytes memory header = abi.encodePacked(MESSAGE_VERSION, nonce, domain, peer, IMailbox(mailbox).localDomain(), word(router));
+        return abi.encodePacked(header, word(recipient), amount);
+    }
+
     function feeFor(uint256 amount) private view returns (uint256) {
         return fee.flat + (amount * fee.basisPoints + 9999) / 10_000;
     }
@@ -406,7 +446,7 @@ contract Hook {
 
     function requireOpen() private view {
         require(block.chainid == chainId, "this chain is a fork of the bridge's chain");
-        require(!paused, "the bridge is paused");
+        require(!paused(), "the bridge is paused");
     }
 
     /// Accepts each nonce once in an epoch. The mailbox refuses only the same message, so both branches of a forked origin could be paid.

@@ -99,6 +99,11 @@ sol! {
         uint256 nonce;
     }
 
+    /// The message that the owners of a Safe sign to pause its hook in an emergency (EIP-712).
+    struct EmergencyPause {
+        uint64 nonce;
+    }
+
     interface Hook {
         struct Limits {
             uint256 minimum;
@@ -144,9 +149,10 @@ sol! {
         function publish(Entry[] entries);
         function configure(Limits limits, Fee fee, bool restricted, address[] add, address[] remove);
         function setPaused(bool paused);
-        function pauseForEmergency();
+        function pauseForEmergency(bytes signatures);
+        function endEmergency(bytes32 id);
         function beginEpoch(uint64 epoch);
-        function cancel(bytes32 id);
+        function cancel(uint32 nonce, address recipient, uint256 amount);
         function refund(uint32 nonce, address recipient);
         function release(address recipient, uint256 amount);
         function collectFees(address recipient);
@@ -157,7 +163,9 @@ sol! {
         function left() returns (uint256 toLeave, uint256 toArrive);
         function allowList() returns (bool restricted, address[] accounts);
         function paused() returns (bool);
-        function isEmergency() returns (bool);
+        function emergency() returns (bytes32);
+        function emergencyNonce() returns (uint64);
+        function senders(uint256 nonce) returns (address);
         function fee() returns (Fee);
         function epoch() returns (uint64);
         function epochBegan() returns (uint64);

@@ -38,7 +38,7 @@ impl SettingsChange {
 /// settings, or `None` if they already match. A large change of the allow-list takes several transactions.
 ///
 /// Validators and owners change in one transaction. Pending transfers then need the signatures of the new validators.
-/// No change ends an emergency pause.
+/// A new bridge is resumed in the transaction that applies its declared settings. No change ends an emergency pause.
 ///
 /// # Errors
 ///
@@ -92,8 +92,10 @@ pub fn next_change(
         calls.push(Call::new(contracts.hook, &configure));
     }
     effects.extend(differences.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-    // In an emergency, an agent may run with a manifest that nobody has had the time to change.
-    if on_chain.paused && !on_chain.is_emergency && !desired.paused {
+    // The deployer of a new bridge may have listed more accounts of its own than one transaction removes.
+    let has_strangers = list.is_some() && listed.difference(wanted).count() > LIST_STEP;
+    // An emergency pause hides whether the other pause is set too.
+    if on_chain.paused && !on_chain.is_emergency && !desired.paused && !has_strangers {
         calls.push(set_paused(false));
         effects.push("resume".to_owned());
     }

@@ -36,8 +36,8 @@ pub struct Party<'a> {
 /// Deploys a bridge for `token`. If the same accounts recently began a deployment with the same settings, that one is
 /// completed and returned. `progress` receives a message before each step.
 ///
-/// The account on the foreign chain must hold some of the token, for a simulated transfer. The agents later apply
-/// `paused` and any allow-list entries beyond the first 64.
+/// The account on the foreign chain must hold some of the token, for a simulated transfer. The contracts are
+/// paused until the agents have confirmed their settings. The agents also add any allow-list entries beyond the first 64.
 ///
 /// # Errors
 ///
@@ -161,8 +161,13 @@ impl Party<'_> {
 
 /// Reads the name, symbol and decimals of an ERC-20 token. Fails if a request fails, or the contract has no decimals.
 pub async fn read_token(client: &Client, token: Address) -> anyhow::Result<Token> {
-    let decimals = client.call(token, &Erc20::decimalsCall, Block::Latest).await;
-    let decimals = decimals.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))?;
+    let found = token_at(client, token, Block::Latest).await;
+    found.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))
+}
+
+/// Reads the name, symbol and decimals that an ERC-20 token has in `block`.
+pub(crate) async fn token_at(client: &Client, token: Address, block: Block) -> Result<Token, crate::rpc::Error> {
+    let decimals = client.call(token, &Erc20::decimalsCall, block).await?;
     // ERC-20 makes `name` and `symbol` optional, and some old tokens do not return them as strings.
     let text = |answer: Result<String, _>| match answer {
         Ok(text) => Ok(shortened(&text, NAME_CHARACTERS_MAX)),
@@ -171,8 +176,8 @@ pub async fn read_token(client: &Client, token: Address) -> anyhow::Result<Token
     };
     Ok(Token {
         address: token,
-        name: text(client.call(token, &Erc20::nameCall, Block::Latest).await)?,
-        symbol: text(client.call(token, &Erc20::symbolCall, Block::Latest).await)?,
+        name: text(client.call(token, &Erc20::nameCall, block).await)?,
+        symbol: text(client.call(token, &Erc20::symbolCall, block).await)?,
         decimals,
     })
 }

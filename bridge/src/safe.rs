@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy_primitives::{Address, B256, U256};
+use alloy_primitives::{Address, B256, Bytes, U256};
 use alloy_sol_types::{Eip712Domain, SolCall, SolStruct};
 
 use crate::abi::{Call, Safe, SafeTx};
@@ -34,6 +34,24 @@ impl SafeState {
             nonce: client.call(safe, &Safe::nonceCall, block).await?.saturating_to(),
         })
     }
+
+    /// Returns a threshold of the owners' signatures in the form that the Safe checks, or `None` if too few have signed.
+    pub(crate) fn pack(&self, signatures: &BTreeMap<Address, Signature>) -> Option<Bytes> {
+        let needed = usize::from(self.threshold);
+        // A Safe requires signatures in ascending order of the signers' addresses.
+        let of_owners = signatures.iter().filter(|(it, _)| self.owners.contains(it));
+        let signed: Vec<_> = of_owners.take(needed).map(|(_, it)| it.bytes()).collect();
+        (signed.len() == needed).then(|| signed.concat().into())
+    }
+}
+
+/// Returns the EIP-712 domain of the messages that `contract` checks.
+pub(crate) fn signing_domain(chain_id: u64, contract: Address) -> Eip712Domain {
+    Eip712Domain {
+        chain_id: Some(U256::from(chain_id)),
+        verifying_contract: Some(contract),
+        ..Eip712Domain::default()
+    }
 }
 
 /// A batch of calls that a Safe multi-signature wallet executes atomically.
@@ -61,11 +79,7 @@ impl SafeTransaction {
             nonce: U256::from(nonce),
             ..SafeTx::default()
         };
-        let domain = Eip712Domain {
-            chain_id: Some(U256::from(contracts.chain_id)),
-            verifying_contract: Some(contracts.safe),
-            ..Eip712Domain::default()
-        };
+        let domain = signing_domain(contracts.chain_id, contracts.safe);
         Self {
             hash: message.eip712_signing_hash(&domain),
             safe: contracts.safe,
@@ -76,17 +90,13 @@ impl SafeTransaction {
     /// Returns the call that executes this transaction, which any account may send, or `None` if too few current owners
     /// have signed. The caller must have verified `signatures`.
     pub fn execution(&self, safe: &SafeState, signatures: &BTreeMap<Address, Signature>) -> Option<Call> {
-        let needed = usize::from(safe.threshold);
-        // A Safe requires signatures in ascending order of the signers' addresses.
-        let of_owners = signatures.iter().filter(|(it, _)| safe.owners.contains(it));
-        let signed: Vec<_> = of_owners.take(needed).map(|(_, it)| it.bytes()).collect();
         let function = Safe::execTransactionCall {
             to: self.message.to,
             data: self.message.data.clone(),
             operation: self.message.operation,
-            signatures: signed.concat().into(),
+            signatures: safe.pack(signatures)?,
             ..Safe::execTransactionCall::default()
         };
-        (signed.len() == needed).then(|| Call::new(self.safe, &function))
+        Some(Call::new(self.safe, &function))
     }
 }

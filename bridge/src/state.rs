@@ -12,7 +12,7 @@ use crate::key::Signature;
 use crate::message::Message;
 use crate::rpc::{Block, Client, Error, Filter, Receipt};
 use crate::settings::OnChain;
-use crate::verify::{VerifyError, check_decimals, read_settings, verify};
+use crate::verify::{VerifyError, check_same_token, read_settings, verify};
 
 /// A handle for querying a bridge on both of its chains.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ impl<'a> Bridge<'a> {
     pub async fn open(clients: &'a Sides<Client>, deployment: Deployment) -> Result<Self, VerifyError> {
         let read = |side| verify(&clients[side], &deployment, side, Block::Latest);
         let (foreign, home) = futures::try_join!(read(Side::Foreign), read(Side::Home))?;
-        check_decimals(Sides {
+        check_same_token(Sides {
             foreign: &foreign,
             home: &home,
         })?;

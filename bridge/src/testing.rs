@@ -11,9 +11,11 @@ use althing_bridge_types::{Fee, Limits, Settings, Side, Sides, Signer, Token};
 use anyhow::Context;
 use serde_json::{Value, json};
 
-use crate::abi::{Call, Erc20};
+use crate::abi::{Call, Erc20, Hook};
 use crate::deploy::charter;
-use crate::rpc::{Client, Receipt};
+use crate::proposal::Proposed;
+use crate::rpc::{Block, Client, Receipt};
+use crate::safe::SafeState;
 use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy, script};
 
 const ANVIL: &str = "../e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";
@@ -155,6 +157,27 @@ pub fn deployment_transactions(
     Ok((deployment, transactions))
 }
 
+/// Resumes the new contracts on both sides, as their agents would. `signers` sign that, and `sender` pays for it.
+pub async fn resume(
+    clients: &Sides<Client>,
+    deployment: &Deployment,
+    signers: &[Key],
+    sender: &Key,
+) -> anyhow::Result<()> {
+    for side in Side::BOTH {
+        let contracts = &deployment.sides[side];
+        let safe = SafeState::read(&clients[side], contracts.safe, Block::Latest).await?;
+        let call = Call::new(contracts.hook, &Hook::setPausedCall { paused: false });
+        let mut proposed = Proposed::new(side, contracts, safe.nonce, vec![call]);
+        for key in signers {
+            proposed.sign(deployment, key);
+        }
+        let execution = proposed.execution(deployment, &safe).context("too few signers")?;
+        clients[side].transact(sender, &execution).await?;
+    }
+    Ok(())
+}
+
 /// A bridge deployed between two `anvil` test chains, without agents.
 #[derive(Debug)]
 pub struct TwoAnvils {
@@ -173,9 +196,9 @@ impl TwoAnvils {
         home: 1 << 40,
     };
 
-    /// Starts both chains, funds the signers on each, and deploys the token and the bridge. `options` are passed to the
-    /// foreign chain's `anvil`.
-    pub async fn start(settings: &Settings, options: &[&str]) -> anyhow::Result<Self> {
+    /// Starts both chains, funds the signers on each, and deploys the token and the bridge, which `keys` then resume.
+    /// `options` are passed to the foreign chain's `anvil`.
+    pub async fn start(settings: &Settings, keys: &[Key], options: &[&str]) -> anyhow::Result<Self> {
         let anvils = Sides {
             foreign: Anvil::start(Self::CHAIN_IDS.foreign, options)?,
             home: Anvil::start(Self::CHAIN_IDS.home, &[])?,
@@ -195,6 +218,7 @@ impl TwoAnvils {
             key: &user,
         });
         let deployment = deploy(parties, token, settings, &Artifacts::find()?, &|_| ()).await?;
+        resume(&clients, &deployment, keys, &user).await?;
         let spender = deployment.sides.foreign.router;
         let amount = U256::MAX;
         let approve = Call::new(token, &Erc20::approveCall { spender, amount });

@@ -10,6 +10,7 @@ use althing_bridge_types::{Founding, Side, Sides, Token};
 use serde_json::json;
 
 use crate::abi::{Charter, Erc20, Founder, Hook, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
+use crate::deploy::token_at;
 use crate::deployment::{Contracts, Deployment};
 use crate::rpc::{self, Block, Client};
 use crate::safe::{SENTINEL, SafeState};
@@ -58,6 +59,7 @@ pub async fn verify(
     reader.safe().await?;
     reader.managers().await?;
     let on_chain = reader.settings(charter).await?;
+    reader.names(&on_chain).await?;
     // Hyperlane's module counts a validator as often as it is listed.
     let distinct: std::collections::BTreeSet<_> = on_chain.validators.iter().collect();
     reader.require(
@@ -79,15 +81,24 @@ pub async fn read_settings(client: &Client, deployment: &Deployment, side: Side)
     reader.settings(reader.founding().await?).await
 }
 
-/// Fails unless the wrapped token has the decimals of the token. [`verify`] sees only one side, and cannot check that.
-pub(crate) fn check_decimals(settings: Sides<&OnChain>) -> Result<(), VerifyError> {
-    let Sides { foreign, home } = Sides::from_fn(|side| settings[side].token.decimals);
+/// Fails unless both sides were deployed with the same name, symbol and decimals. [`verify`] sees only one side, and cannot
+/// check that.
+pub(crate) fn check_same_token(settings: Sides<&OnChain>) -> Result<(), VerifyError> {
+    let Sides { foreign, home } = Sides::from_fn(|side| &settings[side].token);
     if foreign == home {
         return Ok(());
     }
     Err(VerifyError::Wrong(format!(
-        "the token has {foreign} decimals, and the wrapped token {home}"
+        "the token is {}, and the wrapped token {}",
+        describe(foreign),
+        describe(home)
     )))
+}
+
+fn describe(token: &Token) -> String {
+    let name = rpc::printable(&token.name);
+    let symbol = rpc::printable(&token.symbol);
+    format!("{name} ({symbol}) with {} decimals", token.decimals)
 }
 
 /// Fails unless contracts see the chain's own block numbers: `seen` is `block.number` in a call at the block `height`.
@@ -298,6 +309,24 @@ impl<'a> Reader<'a> {
         )
     }
 
+    /// Checks that the deployer has not named the wrapped token after another token. An issuer may rename its token later, so
+    /// this applies only while the bridge is paused and has had no deposit, as a new one is.
+    async fn names(&self, on_chain: &OnChain) -> Result<(), VerifyError> {
+        if self.side == Side::Home || !on_chain.paused || self.get(self.own.hook, Hook::countsCall).await?.departed > 0
+        {
+            return Ok(());
+        }
+        let found = token_at(self.client, self.deployment.token, self.block).await?;
+        self.require(
+            found == on_chain.token,
+            format_args!(
+                "the token is {}, and the bridge was deployed for {}",
+                describe(&found),
+                describe(&on_chain.token)
+            ),
+        )
+    }
+
     async fn settings(&self, charter: Charter) -> Result<OnChain, VerifyError> {
         let Contracts { safe, hook, .. } = *self.own;
         let set = Multisig::validatorsAndThresholdCall::default();
@@ -312,7 +341,7 @@ impl<'a> Reader<'a> {
             restricted: list.restricted,
             listed: list.accounts.into_iter().collect(),
             paused: self.get(hook, Hook::pausedCall).await?,
-            is_emergency: self.get(hook, Hook::isEmergencyCall).await?,
+            is_emergency: !self.get(hook, Hook::emergencyCall).await?.is_zero(),
             epoch: self.get(hook, Hook::epochCall).await?,
             epoch_began: self.get(hook, Hook::epochBeganCall).await?,
             founding: Founding {

@@ -83,9 +83,10 @@ abstract contract Entries is Model {
         accounts[0] = address(attacker);
         forbid(side.hook, abi.encodeCall(IHook.configure, (IHook.Limits(1, 1, 1), IHook.Fee(0, 0), true, accounts, accounts)), safe);
         forbid(side.hook, abi.encodeCall(IHook.setPaused, (true)), safe);
-        forbid(side.hook, abi.encodeCall(IHook.pauseForEmergency, ()), safe);
+        forbid(side.hook, abi.encodeCall(IHook.pauseForEmergency, (signatures(pauseDigest(side), HOSTILE))), address(0));
+        forbid(side.hook, abi.encodeCall(IHook.endEmergency, (bytes32(0))), safe);
         forbid(side.hook, abi.encodeCall(IHook.beginEpoch, (type(uint64).max)), safe);
-        forbid(side.hook, abi.encodeCall(IHook.cancel, (bytes32(0))), safe);
+        forbid(side.hook, abi.encodeCall(IHook.cancel, (0, address(0), 0)), safe);
         forbid(side.hook, abi.encodeCall(IHook.release, (address(attacker), 1)), safe);
         forbid(side.hook, abi.encodeCall(IHook.refund, (0, address(attacker))), address(0));
         forbid(side.router, abi.encodeWithSignature("setHook(address)", attacker), safe);
@@ -108,6 +109,13 @@ abstract contract Entries is Model {
         forbid(safe, abi.encodeWithSignature("enableModule(address)", attacker), safe);
         forbid(safe, abi.encodeWithSignature("setFallbackHandler(address)", attacker), safe);
         forbid(safe, abi.encodeWithSignature("setGuard(address)", 0), safe);
+    }
+
+    /// Returns what the signers sign for the first emergency pause of `side`.
+    function pauseDigest(Side storage side) private view returns (bytes32) {
+        bytes32 domainType = keccak256("EIP712Domain(uint256 chainId,address verifyingContract)");
+        bytes32 domain = keccak256(abi.encode(domainType, block.chainid, side.hook));
+        return keccak256(abi.encodePacked("\x19\x01", domain, keccak256(abi.encode(keccak256("EmergencyPause(uint64 nonce)"), 0))));
     }
 
     function listInitializers(Side storage side) private {

@@ -63,7 +63,7 @@ abstract contract Honest is Model {
     function cancel(uint256 seed) external action(seed) {
         Transfer storage it = pick(roll(4) != 0);
         bool isPending = it.payments == 0 && !it.isCancelled;
-        bool done = asSafe(1 - it.origin, abi.encodeCall(IHook.cancel, (keccak256(encode(it)))));
+        bool done = asSafe(1 - it.origin, abi.encodeCall(IHook.cancel, (it.nonce, it.recipient, it.amount)));
         expect(done == isPending, "a Safe must be able to cancel a transfer exactly if it is pending");
         if (isPending) it.isCancelled = true;
         if (it.isCancelled && roll(2) == 0 && refund(it)) note("refund");

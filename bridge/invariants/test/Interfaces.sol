@@ -39,9 +39,10 @@ interface IHook {
 
     function configure(Limits calldata, Fee calldata, bool restricted, address[] calldata add, address[] calldata remove) external;
     function setPaused(bool paused) external;
-    function pauseForEmergency() external;
+    function pauseForEmergency(bytes calldata signatures) external;
+    function endEmergency(bytes32 id) external;
     function beginEpoch(uint64 epoch) external;
-    function cancel(bytes32 id) external;
+    function cancel(uint32 nonce, address recipient, uint256 amount) external;
     function refund(uint32 nonce, address recipient) external;
     function release(address recipient, uint256 amount) external;
     function collectFees(address recipient) external;

@@ -126,6 +126,7 @@ abstract contract Model {
         for (uint256 i = 1; i < transactions.length; i++) {
             require(callAs(side.deployer, side.founder, transactions[i]), "a transaction of the deployment failed");
         }
+        require(asSafe(index, abi.encodeCall(IHook.setPaused, (false))), "the new contracts could not be resumed");
         firstFees[index] = hook(index).fee();
     }
 
@@ -174,7 +175,7 @@ abstract contract Model {
         return true;
     }
 
-    /// Lets the origin's Safe pay out a cancelled transfer. A departure names no sender, so the recipient gets the amount.
+    /// Lets the origin's Safe pay out a cancelled transfer. The amount goes to its recipient.
     function refund(Transfer storage it) internal returns (bool done) {
         done = asSafe(it.origin, abi.encodeCall(IHook.refund, (it.nonce, it.recipient)));
         if (done) it.payments++;

@@ -13,8 +13,7 @@ use althing_bridge_types::{Cause, Config, Problem, Side, Sides, Sums};
 use super::history::View;
 use super::reading::{Arrival, BlockId};
 use super::signature_pool::{SignaturePool, Subject};
-use crate::settings::accounts;
-use crate::verify::check_decimals;
+use crate::verify::check_same_token;
 
 /// The maximum number of transfers that a problem's message lists individually.
 const NAMED_MAX: usize = 3;
@@ -108,7 +107,8 @@ impl Audit {
             remedy: "wait".to_owned(),
         }));
         problems.extend(unsafe_groups.into_iter().flatten());
-        problems.extend(deployed_otherwise(view, config));
+        problems.extend(other_token(view));
+        problems.extend(not_opened(view, config));
         Verdict {
             sums,
             problems,
@@ -229,7 +229,8 @@ fn false_signatures(
             cause: Cause::FalseSignature,
             message: format!("{name} ({account}) has published {offence}"),
             remedy:
-                "ask that agency to check its endpoints and its key; if it is dishonest, remove it from spec.signers"
+                "ask that agency to check its endpoints and its key; if it is dishonest, write the bridge's first signers into \
+                 spec.contracts.founding (docs/bridge.md), and then remove it from spec.signers"
                     .to_owned(),
         }
     };
@@ -284,34 +285,35 @@ fn unsafe_group(view: View<'_>, config: &Config, side: Side) -> Option<Problem> 
     ))
 }
 
-/// Returns a problem if the deployer has chosen terms that the verification of one side cannot refuse.
-///
-/// A higher threshold or fewer signers cannot steal, but would give the deployer a veto over withdrawals. Later, such a
-/// difference is an ordinary change that is under way, so it only holds back the first deposit, and only if the agency has
-/// not accepted the first signers by name.
-fn deployed_otherwise(view: View<'_>, config: &Config) -> Option<Problem> {
-    let settings = Sides::from_fn(|side| &view.snapshots[side].settings);
-    let declared = (&accounts(&config.settings), config.settings.threshold);
-    let differs = |side: &Side| (&settings[*side].validators, settings[*side].threshold) != declared;
-    let is_unused = view.snapshots.home.held.is_zero() && view.histories.home.end().sent == 0;
-    let (message, remedy) = if let Err(error) = check_decimals(settings) {
-        (error.to_string(), "deploy the bridge again")
-    } else {
-        let side = Side::BOTH
-            .into_iter()
-            .find(differs)
-            .filter(|_| is_unused && config.founding.is_none())?;
-        (
-            format!(
-                "the contracts on {side} are unused, and have other signers or another threshold than the manifest"
-            ),
-            "wait until their present signers have declared the same, or deploy the bridge again",
-        )
-    };
+/// Returns a problem if the deployer has described the token differently on the two sides.
+fn other_token(view: View<'_>) -> Option<Problem> {
+    let error = check_same_token(Sides::from_fn(|side| &view.snapshots[side].settings)).err()?;
     Some(Problem {
         cause: Cause::WrongContracts,
-        message,
-        remedy: remedy.to_owned(),
+        message: error.to_string(),
+        remedy: "deploy the bridge again".to_owned(),
+    })
+}
+
+/// Returns a problem while new contracts wait for the first transaction of their Safe, which resumes them.
+fn not_opened(view: View<'_>, config: &Config) -> Option<Problem> {
+    let settings = |side: Side| &view.snapshots[side].settings;
+    let is_new = |side: &Side| {
+        let found = settings(*side);
+        found.paused && !found.is_emergency && found.safe.nonce == 0
+    };
+    let side = Side::BOTH
+        .into_iter()
+        .find(is_new)
+        .filter(|_| !config.settings.paused)?;
+    Some(Problem {
+        cause: Cause::CatchingUp,
+        message: format!(
+            "the new contracts on {side} are paused until {} of their signers have confirmed the same settings",
+            settings(side).safe.threshold
+        ),
+        remedy: "wait for the other agencies' agents, which need coins for gas; if a signer refuses, deploy the bridge again"
+            .to_owned(),
     })
 }
 

@@ -9,6 +9,10 @@ const DELIVERY_GAS_MAX: u64 = 1_000_000;
 /// The highest gas limit for other transactions. The largest change of signers and allow-list needs about 6 million.
 const OTHER_GAS_MAX: u64 = 10_000_000;
 
+/// How many Safe transactions a day the agent pays for on one chain. While the manifests of honest agencies differ, a dishonest
+/// one can sign both versions in turn, and so have the others undo each other's changes without end.
+pub(super) const CHANGES_PER_DAY: u32 = 100;
+
 /// Returns the highest gas limit that the agent accepts for a transaction with these `purposes`.
 pub(super) fn gas_max(purposes: &[Purpose]) -> u64 {
     match purposes {
@@ -17,7 +21,7 @@ pub(super) fn gas_max(purposes: &[Purpose]) -> u64 {
     }
 }
 
-/// Counts the deliveries for which the agent pays on one chain. A day's number is available at first, and used ones come
+/// Counts the transactions of one kind for which the agent pays on one chain. A day's number is available at first, and used ones come
 /// back evenly over 24 hours.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Budget {
@@ -26,13 +30,13 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// Returns how many deliveries the agent may pay for now, if it pays for `per_day`.
+    /// Returns how many transactions the agent may pay for now, if it pays for `per_day`.
     pub(super) fn available(self, per_day: u32, now_ms: u64) -> usize {
         let free_ms = DAY_MS.saturating_sub(self.full_at_ms.saturating_sub(now_ms));
         (free_ms * u64::from(per_day) / DAY_MS) as usize
     }
 
-    /// Counts one delivery.
+    /// Counts one transaction.
     pub(super) fn spend(&mut self, per_day: u32, now_ms: u64) {
         self.full_at_ms = self.full_at_ms.max(now_ms) + DAY_MS / u64::from(per_day.max(1));
     }

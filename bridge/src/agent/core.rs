@@ -46,6 +46,7 @@ pub(super) struct Core {
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
     budgets: Sides<Budget>,
+    change_budgets: Sides<Budget>,
     /// The higher of the bridge epochs in the two chains' contracts, as of the last call of `step`. The epoch is a
     /// counter that is raised to invalidate all earlier signatures of transfers.
     epoch: u64,
@@ -80,6 +81,7 @@ impl Core {
             signature_pool: SignaturePool::default(),
             audit: Audit::default(),
             budgets: Sides::default(),
+            change_budgets: Sides::default(),
             epoch: 0,
             settled: VecDeque::new(),
             final_ms: BTreeMap::new(),
@@ -139,10 +141,18 @@ impl Core {
             self.refuse(&job, &reason, now_ms);
             return None;
         }
+        let is_paid_change = costs_gas && matches!(job.purposes[..], [Purpose::Execute(_)]);
+        if is_paid_change && self.change_budgets[side].available(budget::CHANGES_PER_DAY, now_ms) == 0 {
+            self.refuse(&job, "the agent has paid for too many changes today", now_ms);
+            return None;
+        }
         let is_delivery = matches!(job.purposes[..], [Purpose::Deliver(_)]);
         let transaction = self.outboxes[side].submit(job, gas, now_ms)?;
         if costs_gas && is_delivery {
             self.budgets[side].spend(config.paid_deliveries_per_day, now_ms);
+        }
+        if is_paid_change {
+            self.change_budgets[side].spend(budget::CHANGES_PER_DAY, now_ms);
         }
         Some(transaction)
     }

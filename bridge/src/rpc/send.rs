@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, U64, U128};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Block, Client, Error, Receipt};
 use crate::abi::Call;
 use crate::key::{Fees, Key, Unsigned};
 
 const PATIENCE: Duration = Duration::from_secs(600);
+/// How long an endpoint may take to show the receipt of a transaction whose nonce it already shows as used.
+const RECEIPT_DELAY_MAX: Duration = Duration::from_secs(5);
 /// The highest gas limit that an Ethereum transaction may have (EIP-7825).
 const GAS_MAX: u64 = 1 << 24;
 
@@ -48,6 +50,11 @@ impl Client {
     /// Signs and sends a transaction with the account's next nonce, and returns its hash. Fails if its simulation
     /// reverts or no endpoint accepts it.
     pub async fn send(&self, key: &Key, to: TxKind, data: Bytes) -> Result<B256, Error> {
+        Ok(self.send_next(key, to, data).await?.0)
+    }
+
+    /// Does what [`Self::send`] does, and also returns the transaction's nonce.
+    async fn send_next(&self, key: &Key, to: TxKind, data: Bytes) -> Result<(B256, u64), Error> {
         let unsigned = Unsigned {
             chain_id: self.chain_id,
             gas: self.gas(key.address(), to, &data).await?,
@@ -57,13 +64,14 @@ impl Client {
             data,
         };
         let (hash, raw) = key.sign_transaction(&unsigned);
+        let sent = (hash, unsigned.nonce);
         let Err(error) = self.request::<B256>("eth_sendRawTransaction", json!([raw])).await else {
-            return Ok(hash);
+            return Ok(sent);
         };
         // The transaction may have been accepted and only the response lost. A user who is told of a failure would then
         // pay twice.
         let known = self.request::<serde_json::Value>("eth_getTransactionByHash", json!([hash]));
-        known.await.ok().filter(|it| !it.is_null()).map(|_| hash).ok_or(error)
+        known.await.ok().filter(|it| !it.is_null()).map(|_| sent).ok_or(error)
     }
 
     /// Returns the receipt of the transaction `hash`, or `None` if it is not yet in a block.
@@ -85,6 +93,20 @@ impl Client {
     pub async fn transact(&self, key: &Key, call: &Call) -> Result<Receipt, Error> {
         self.confirm(self.send(key, call.to.into(), call.data.clone()).await?)
             .await
+    }
+
+    /// Does what [`Self::transact`] does, for an account that another program uses too, such as that of a running agent.
+    /// Returns `None` if that program has replaced the transaction with one of its own.
+    pub async fn transact_shared(&self, key: &Key, call: &Call) -> Result<Option<Receipt>, Error> {
+        let (hash, nonce) = self.send_next(key, call.to.into(), call.data.clone()).await?;
+        let next_nonce = || self.nonce(key.address(), Block::Latest);
+        let used = wait(|| async { next_nonce().await.ok().filter(|next| *next > nonce) }).await;
+        used.ok_or_else(|| Error::Waiting(format!("transaction {hash}")))?;
+        let has_receipt = || async { self.receipt(hash).await.ok().flatten() };
+        match timeout(RECEIPT_DELAY_MAX, wait(has_receipt)).await {
+            Ok(_) => self.confirm(hash).await.map(Some),
+            Err(_) => Ok(None),
+        }
     }
 
     /// Waits until the transactions that an account has sent so far are in blocks.

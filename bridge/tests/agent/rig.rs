@@ -41,7 +41,7 @@ impl Rig {
         let keys: Vec<Key> = seeds.iter().map(|seed| testing::key(seed).unwrap()).collect();
         let mut settings = testing::settings(&keys[..3], 2);
         adjust(&mut settings);
-        let chains = TwoAnvils::start(&settings, options).await.unwrap();
+        let chains = TwoAnvils::start(&settings, &keys, options).await.unwrap();
         let folder = TempDir::new().unwrap();
         let program = Path::new(env!("CARGO_BIN_EXE_althing-bridge"));
         let urls = Sides::from_fn(|side| vec![chains.anvils[side].url.clone()]);

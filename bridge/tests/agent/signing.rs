@@ -1,6 +1,7 @@
 //! The transfers and changes that agents sign, and those that they do not.
 
 use alloy_primitives::{B256, U256};
+use alloy_sol_types::SolCall;
 use althing_bridge::abi::{Erc20, Hook};
 use althing_bridge::change::next_change;
 use althing_bridge::rpc::Block;
@@ -280,7 +281,10 @@ async fn cancelled_and_refunded_deposit_leaves_the_agents_healthy() {
     };
     let hooks = rig.deployment.sides;
     for (side, call) in [
-        (Side::Home, Call::new(hooks.home.hook, &Hook::cancelCall { id })),
+        (
+            Side::Home,
+            Call::new(hooks.home.hook, &Hook::cancelCall::new((0, ALICE, U256::from(100)))),
+        ),
         (Side::Foreign, Call::new(hooks.foreign.hook, &refund)),
     ] {
         let client = &rig.clients[side];

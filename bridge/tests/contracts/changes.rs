@@ -1,13 +1,16 @@
 //! The Safes' transactions.
 
 use alloy_primitives::{Address, U256};
-use althing_bridge::Call;
+use alloy_sol_types::SolCall;
 use althing_bridge::abi::Hook;
 use althing_bridge::change::next_change;
+use althing_bridge::proposal::Proposed;
 use althing_bridge::rpc::Block;
-use althing_bridge::testing::settings;
+use althing_bridge::testing::{TestToken, settings};
+use althing_bridge::{Call, Key, Message};
 use althing_bridge_types::Settings;
 use althing_bridge_types::Side::{Foreign, Home};
+use serde_json::json;
 
 use crate::rig::{ALICE, BOB, Rig, keys, refused, signatures};
 
@@ -90,9 +93,7 @@ async fn a_pause_needs_the_threshold_and_is_not_replayed() {
 async fn no_manifest_ends_an_emergency_pause() {
     let rig = Rig::start().await;
     let message = rig.begin(Foreign, rig.user.address(), 100).await;
-    let hook = rig.deployment.sides.home.hook;
-    let pause = Call::new(hook, &Hook::pauseForEmergencyCall);
-    rig.by_hand(Home, pause).await.unwrap();
+    rig.send(Home, &emergency_pause(&rig, &rig.keys).await).await.unwrap();
 
     let mut desired = rig.settings.clone();
     desired.limits.minimum += U256::ONE;
@@ -103,10 +104,85 @@ async fn no_manifest_ends_an_emergency_pause() {
     }
     assert_eq!(rig.verify(Home).await.unwrap().limits, desired.limits);
 
-    let resume = Call::new(hook, &Hook::setPausedCall { paused: false });
+    // Agents may have signed this before the emergency, in a block that was lost.
+    let resume = Call::new(rig.deployment.sides.home.hook, &Hook::setPausedCall { paused: false });
     rig.by_hand(Home, resume).await.unwrap();
+    refused(rig.deliver(Foreign, &message).await, "paused");
+
+    rig.by_hand(Home, end_emergency(&rig).await).await.unwrap();
     assert!(!rig.verify(Home).await.unwrap().is_emergency);
     rig.deliver(Foreign, &message).await.unwrap();
+}
+
+/// Returns the call that executes an emergency pause of the group's side, signed by the first three of `keys` as if they were the owners.
+async fn emergency_pause(rig: &Rig, keys: &[Key]) -> Call {
+    let deployment = &rig.deployment;
+    let contracts = &deployment.sides.home;
+    let mut pause = Proposed::new(Home, contracts, 0, vec![Proposed::pause_call(contracts)]);
+    pause.nonce = pause.next_nonce(&rig.clients.home, deployment).await.unwrap();
+    for key in &keys[..3] {
+        pause.sign(deployment, key);
+    }
+    let mut safe = rig.verify(Home).await.unwrap().safe;
+    safe.owners = keys.iter().map(Key::address).collect();
+    pause.execution(deployment, &safe).unwrap()
+}
+
+/// Returns the call with which the group's Safe ends the present emergency pause.
+async fn end_emergency(rig: &Rig) -> Call {
+    let hook = rig.deployment.sides.home.hook;
+    let id = rig.clients.home.call(hook, &Hook::emergencyCall, Block::Latest);
+    Call::new(hook, &Hook::endEmergencyCall { id: id.await.unwrap() })
+}
+
+#[tokio::test]
+async fn emergency_pause_outlasts_other_transactions_and_is_executed_once() {
+    let rig = Rig::start().await;
+    let with_stranger = emergency_pause(&rig, &keys([0, 1, 9])).await;
+    refused(rig.send(Home, &with_stranger).await, "GS026");
+
+    let pause = emergency_pause(&rig, &rig.keys).await;
+    let mut desired = rig.settings.clone();
+    desired.limits.minimum += U256::ONE;
+    assert_eq!(rig.change(Home, &desired, &rig.keys).await, 1);
+    rig.send(Home, &pause).await.unwrap();
+    assert!(rig.verify(Home).await.unwrap().paused);
+    rig.by_hand(Home, end_emergency(&rig).await).await.unwrap();
+    refused(rig.send(Home, &pause).await, "GS026");
+}
+
+#[tokio::test]
+async fn end_of_a_lost_emergency_pause_does_not_end_the_next() {
+    let rig = Rig::start().await;
+    let pause = emergency_pause(&rig, &rig.keys).await;
+    let backup = rig.anvil(Home, "evm_snapshot", json!([])).await;
+    rig.send(Home, &pause).await.unwrap();
+    let lost_end = end_emergency(&rig).await;
+    rig.anvil(Home, "evm_revert", json!([backup])).await;
+    rig.anvil(Home, "evm_increaseTime", json!([60])).await;
+    rig.send(Home, &pause).await.unwrap();
+    refused(rig.by_hand(Home, lost_end).await, "GS013");
+}
+
+#[tokio::test]
+async fn hook_records_the_contract_that_has_paid_and_not_the_transactions_sender() {
+    let rig = Rig::start().await;
+    let user = rig.user.address();
+    let deposit = rig.begin(Foreign, user, 500).await;
+    rig.deliver(Foreign, &deposit).await.unwrap();
+    rig.begin(Home, ALICE, 100).await;
+    // The test token also serves as a wallet that is a contract.
+    let wallet = rig.deployment.token;
+    let mint = TestToken::mintCall::new((wallet, U256::ONE));
+    rig.send(Foreign, &Call::new(wallet, &mint)).await.unwrap();
+    let Call { to, data } = rig.deployment.transfer(Foreign, ALICE, U256::ONE);
+    let relayed = TestToken::repeatCall::new((to, data, U256::ONE));
+    rig.send(Foreign, &Call::new(wallet, &relayed)).await.unwrap();
+    for (side, nonce, sender) in [(Foreign, 0, user), (Home, 0, user), (Foreign, 1, wallet)] {
+        let read = Hook::sendersCall::new((U256::from(nonce),));
+        let found = rig.clients[side].call(rig.deployment.sides[side].hook, &read, Block::Latest);
+        assert_eq!(found.await.unwrap(), sender);
+    }
 }
 
 #[tokio::test]
@@ -142,9 +218,14 @@ async fn safe_returns_a_cancelled_deposit_while_the_bridge_is_paused() {
     let [delivered, stuck] = [rig.begin(Foreign, ALICE, 7).await, rig.begin(Foreign, ALICE, 100).await];
     rig.deliver(Foreign, &delivered).await.unwrap();
     let hooks = rig.deployment.sides;
-    let cancel = |id| Call::new(hooks.home.hook, &Hook::cancelCall { id });
-    refused(rig.by_hand(Home, cancel(delivered.id())).await, "GS013");
-    rig.by_hand(Home, cancel(stuck.id())).await.unwrap();
+    let cancel = |side, it: &Message| {
+        let function = Hook::cancelCall::new((it.nonce, it.recipient, it.amount));
+        rig.by_hand(side, Call::new(hooks[side].hook, &function))
+    };
+    refused(cancel(Home, &delivered).await, "GS013");
+    cancel(Home, &stuck).await.unwrap();
+    // On the wrong chain, the same call must not block the refund.
+    cancel(Foreign, &stuck).await.unwrap();
     refused(rig.deliver(Foreign, &stuck).await, "have cancelled this transfer");
 
     let set_paused = |paused| Call::new(hooks.foreign.hook, &Hook::setPausedCall { paused });

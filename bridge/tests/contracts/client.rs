@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use alloy_primitives::{Address, U64};
-use althing_bridge::rpc::{Client, Error, Filter, Http};
-use althing_bridge::testing::Anvil;
+use alloy_primitives::{Address, Bytes, U64};
+use althing_bridge::rpc::{Block, Client, Error, Filter, Http};
+use althing_bridge::testing::{self, Anvil};
+use althing_bridge::{Call, Fees, Unsigned};
 use serde_json::{Value, json};
 
 use crate::rig::refused;
@@ -77,4 +78,39 @@ async fn a_search_for_events_shrinks_to_the_servers_limit() {
         (from, pages) = (client.logs(&filter, from, 2000).await.unwrap().1 + 1, pages + 1);
     }
     assert!(from == 2001 && (20..=41).contains(&pages), "{from} {pages}");
+}
+
+#[tokio::test]
+async fn transaction_that_another_program_replaces_is_noticed() {
+    let anvil = Anvil::start(8, &["--no-mining"]).unwrap();
+    let client = anvil.client().unwrap();
+    let key = testing::key("shared").unwrap();
+    testing::fund(&client, key.address()).await.unwrap();
+    let replace = async {
+        while client.nonce(key.address(), Block::Pending).await.unwrap() == 0 {
+            tokio::task::yield_now().await;
+        }
+        let price = 100 * client.fees().await.unwrap().max;
+        let (_, raw) = key.sign_transaction(&Unsigned {
+            chain_id: 8,
+            nonce: 0,
+            gas: 21_000,
+            fees: Fees {
+                max: price,
+                tip: Some(price),
+            },
+            to: Address::ZERO.into(),
+            data: Bytes::new(),
+        });
+        for (method, params) in [("eth_sendRawTransaction", json!([raw])), ("evm_mine", json!([]))] {
+            client.request::<Value>(method, params).await.unwrap();
+        }
+    };
+    let call = Call {
+        to: key.address(),
+        data: Bytes::new(),
+    };
+    let both = async { tokio::join!(client.transact_shared(&key, &call), replace) };
+    let (receipt, ()) = tokio::time::timeout(Duration::from_secs(120), both).await.unwrap();
+    assert!(receipt.unwrap().is_none());
 }

@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use alloy_primitives::{Address, B256, Bytes, U256};
 use alloy_sol_types::{SolCall, sol};
-use althing_bridge::abi::{Founder, Multisig, Ownable, Router, Safe};
+use althing_bridge::abi::{Founder, Hook, Multisig, Ownable, Router, Safe};
+use althing_bridge::change::next_change;
 use althing_bridge::rpc::{Block, Client, Error, Http, Transport};
 use althing_bridge::testing::{self, TwoAnvils};
 use althing_bridge::{Artifacts, Call, Deployment, Party, deploy, verify};
@@ -15,7 +16,7 @@ use althing_bridge_types::{Side, Sides};
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
-use crate::rig::{ALICE, Rig, refused};
+use crate::rig::{ALICE, Rig, refused, signatures};
 
 sol! {
     function enableModule(address module);
@@ -230,6 +231,44 @@ async fn decimals_other_than_the_tokens_are_refused() {
     rig.anvil(Foreign, "anvil_setCode", json!([rig.deployment.token, code]))
         .await;
     refused(rig.verify(Foreign).await, "the token has 3 decimals");
+}
+
+#[tokio::test]
+async fn new_contracts_open_only_with_the_declared_settings() {
+    let rig = Rig::start().await;
+    let Sides { foreign, home } = &rig.clients;
+    // The deployer has given itself a veto.
+    let new = again(&rig, foreign, home, 5).await.unwrap();
+    let check = Hook::checkCall::new((ALICE.into_word(), U256::ONE));
+    let may_deposit = || foreign.call(new.sides.foreign.hook, &check, Block::Latest);
+    refused(may_deposit().await.map(drop), "paused");
+    let found = verify(foreign, &new, Foreign, Block::Latest).await.unwrap();
+    let change = next_change(&new, Foreign, &found, &rig.settings).unwrap().unwrap();
+    assert_eq!(change.summary, "set 5 signers with threshold 3, resume");
+    let signed = signatures(&rig.keys, change.transaction.hash);
+    let execution = change.transaction.execution(&found.safe, &signed).unwrap();
+    rig.send(Foreign, &execution).await.unwrap();
+    may_deposit().await.unwrap();
+
+    let mut crowded = found;
+    crowded.listed = (1..=65).map(Address::repeat_byte).collect();
+    let mut declared = rig.settings.clone();
+    declared.allow_list = Some(BTreeSet::new());
+    let change = next_change(&new, Foreign, &crowded, &declared).unwrap().unwrap();
+    assert!(!change.summary.contains("resume"), "{}", change.summary);
+}
+
+#[tokio::test]
+async fn another_name_than_the_tokens_is_refused_only_for_a_new_bridge() {
+    let rig = Rig::start().await;
+    let Sides { foreign, home } = &rig.clients;
+    let new = again(&rig, foreign, home, 2).await.unwrap();
+    // This code answers every call with the number 9, so the token keeps its decimals and loses its name.
+    let code = "0x600960005260206000f3";
+    rig.anvil(Foreign, "anvil_setCode", json!([rig.deployment.token, code]))
+        .await;
+    refused(verify(foreign, &new, Foreign, Block::Latest).await, "is TOKEN (TOKEN)");
+    rig.verify(Foreign).await.unwrap();
 }
 
 #[tokio::test]

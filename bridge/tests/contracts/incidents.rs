@@ -261,6 +261,7 @@ async fn hyperlane_no_single_key_replaces_the_security_module() {
             Call::new(home.hook, &Hook::configureCall::default()),
             Call::new(home.hook, &Hook::beginEpochCall { epoch: 1 }),
             Call::new(home.hook, &Hook::setPausedCall { paused: true }),
+            Call::new(home.hook, &Hook::endEmergencyCall::default()),
             Call::new(home.hook, &Hook::cancelCall::default()),
             Call::new(home.hook, &Hook::releaseCall::new((BOB, U256::ONE))),
             Call::new(home.hook, &Hook::collectFeesCall { recipient: BOB }),

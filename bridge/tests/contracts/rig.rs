@@ -55,7 +55,7 @@ impl Rig {
         let keys = keys(0..5);
         let mut settings = testing::settings(&keys, 3);
         adjust(&mut settings);
-        let chains = TwoAnvils::start(&settings, &[]).await.unwrap();
+        let chains = TwoAnvils::start(&settings, &keys, &[]).await.unwrap();
         Self { chains, keys, settings }
     }
 

@@ -155,7 +155,7 @@ async fn deploy(
     let sides = deployed.await?.sides;
     output::line_to_stderr(&format!(
         "Add this field to the spec of Bridge {name}, at every agency. The agents' accounts need coins on the foreign chain, \
-         and must be permitted to send on the group: `{} bridge status` lists them.",
+         and must be permitted to send on the group: `{} bridge status` lists them. The bridge is paused until the agents run.",
         context.program
     ));
     let foreign = sides.foreign.founder.to_string();

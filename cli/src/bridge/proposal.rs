@@ -16,10 +16,12 @@ use althing_bridge::proposal::{Proposal, Proposed};
 use althing_bridge::rpc::{Block, Error};
 use althing_bridge::safe::SafeState;
 use althing_bridge::{Call, Contracts, Deployment, Key, Message, read_settings, read_token};
-use althing_bridge_types::{Side, Stage, Token};
+use althing_bridge_types::{Side, Stage, Token, Transfer};
 use althing_operator::name::{AgencyName, AgentName};
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
 use serde_json::json;
 
 use super::context::BridgeContext;
@@ -30,13 +32,15 @@ use crate::terminal::output::{self, Format};
 
 /// The size of the largest proposal that is read. A transaction of Ethereum has at most 128 KiB.
 const FILE_BYTES_MAX: u64 = 1 << 20;
+/// How often `execute` sends a transaction that a running agent replaces.
+const ATTEMPTS: usize = 3;
 
 /// What a proposal does.
 #[derive(Debug, Subcommand)]
 pub(super) enum Action {
     /// Refuse all transfers and deliveries, until the agencies execute `resume`
     Pause(Chains),
-    /// Accept transfers and deliveries again
+    /// End a pause that was made by hand
     Resume(Chains),
     /// Make sure that a transfer is never delivered, so that it can be refunded
     Cancel {
@@ -47,9 +51,9 @@ pub(super) enum Action {
     Refund {
         /// The hash of the deposit or the withdrawal
         transaction: B256,
-        /// The recipient
+        /// The recipient [default: the account that has paid for the transfer]
         #[arg(long, value_name = "ADDRESS", value_parser = recipient)]
-        to: Address,
+        to: Option<Address>,
     },
     /// Apply the signers, threshold, limits, fee, allow-list and `paused` of your manifest, as the agents would
     Change,
@@ -85,6 +89,15 @@ pub(super) struct Chains {
     chain: Option<Chain>,
 }
 
+impl Chains {
+    fn sides(&self) -> impl Iterator<Item = Side> + use<> {
+        let only = self.chain.map(Side::from);
+        Side::BOTH
+            .into_iter()
+            .filter(move |side| only.is_none_or(|it| it == *side))
+    }
+}
+
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum Chain {
     /// The chain on which the token is locked
@@ -108,7 +121,7 @@ pub(super) struct SignArgs {
     file: PathBuf,
     #[command(flatten)]
     account: Account,
-    /// Sign even a proposal that can pay any amount: a release, mixed calls, or a call that cannot be explained
+    /// Sign even a proposal that can pay any account: a release, a refund to another than the sender, mixed calls, or a call that cannot be explained
     #[arg(long)]
     unrestricted: bool,
 }
@@ -162,18 +175,16 @@ pub(super) async fn propose(context: &BridgeContext, action: &Action) -> anyhow:
     let deployment = context.deployment()?;
     let mut transactions = Vec::new();
     for (side, calls) in calls_of(context, &deployment, action).await? {
-        let contracts = &deployment.sides[side];
-        let safe = read_safe(context, &deployment, side).await;
-        let safe = match action {
+        let mut proposed = Proposed::new(side, &deployment.sides[side], 0, calls);
+        let nonce = proposed.next_nonce(&context.clients[side], &deployment).await;
+        proposed.nonce = nonce.with_context(|| match action {
             Action::Pause(Chains { chain: None }) => {
                 let other = if side == Side::Home { "foreign" } else { "group" };
-                safe.with_context(|| {
-                    format!("{side} does not answer; add `--chain {other}` to pause only the other chain")
-                })?
+                format!("{side} does not answer; add `--chain {other}` to pause only the other chain")
             }
-            _ => safe?,
-        };
-        transactions.push(Proposed::new(side, contracts, safe.nonce, calls));
+            _ => format!("read the contracts on {side}"),
+        })?;
+        transactions.push(proposed);
     }
     let proposal = Proposal { transactions };
     for proposed in &proposal.transactions {
@@ -188,20 +199,12 @@ async fn calls_of(
     action: &Action,
 ) -> anyhow::Result<Vec<(Side, Vec<Call>)>> {
     let hook = |side: Side| deployment.sides[side].hook;
-    let on_each = |chains: &Chains, call: &dyn Fn(Address) -> Call| {
-        let sides = Side::BOTH.into_iter();
-        sides
-            .filter(|side| chains.chain.is_none_or(|it| Side::from(it) == *side))
-            .map(|side| (side, vec![call(hook(side))]))
-            .collect()
-    };
     let (side, calls) = match action {
-        Action::Pause(chains) => return Ok(on_each(chains, &|hook| Call::new(hook, &Hook::pauseForEmergencyCall))),
-        Action::Resume(chains) => {
-            return Ok(on_each(chains, &|hook| {
-                Call::new(hook, &Hook::setPausedCall { paused: false })
-            }));
+        Action::Pause(chains) => {
+            let pause = |side| (side, vec![Proposed::pause_call(&deployment.sides[side])]);
+            return Ok(chains.sides().map(pause).collect());
         }
+        Action::Resume(chains) => return resumptions(context, deployment, chains).await,
         Action::Cancel { transaction } => {
             let mut transfers = transfer::of_transaction(context, *transaction).await?;
             transfers.retain(|it| !it.stage.has_ended());
@@ -214,9 +217,12 @@ async fn calls_of(
                 "the transfer is not final yet; try again later"
             );
             let side = first.origin.other();
-            let calls = transfers
-                .iter()
-                .map(|it| Call::new(hook(side), &Hook::cancelCall { id: it.id }));
+            let cancel = |it: &Transfer| Hook::cancelCall {
+                nonce: it.nonce,
+                recipient: it.recipient,
+                amount: it.amount,
+            };
+            let calls = transfers.iter().map(|it| Call::new(hook(side), &cancel(it)));
             (side, calls.collect())
         }
         Action::Refund { transaction, to } => {
@@ -226,8 +232,19 @@ async fn calls_of(
             let side = first
                 .context("only a cancelled transfer can be refunded; propose `cancel` first")?
                 .origin;
-            let refund = |nonce| Call::new(hook(side), &Hook::refundCall { nonce, recipient: *to });
-            (side, transfers.iter().map(|it| refund(it.nonce)).collect())
+            let mut calls = Vec::new();
+            for Transfer { nonce, .. } in transfers {
+                let recipient = match to {
+                    Some(to) => *to,
+                    None => sender(context, deployment, side, nonce).await?,
+                };
+                ensure!(
+                    !recipient.is_zero(),
+                    "the transfer does not name its sender; name the recipient with --to"
+                );
+                calls.push(Call::new(hook(side), &Hook::refundCall { nonce, recipient }));
+            }
+            (side, calls)
         }
         Action::Change => {
             let mut changes = Vec::new();
@@ -263,6 +280,39 @@ async fn calls_of(
         }
     };
     Ok(vec![(side, calls)])
+}
+
+/// Returns the calls that end the emergency pauses on `chains`. Fails if there is none.
+async fn resumptions(
+    context: &BridgeContext,
+    deployment: &Deployment,
+    chains: &Chains,
+) -> anyhow::Result<Vec<(Side, Vec<Call>)>> {
+    let mut found = Vec::new();
+    for side in chains.sides() {
+        let hook = deployment.sides[side].hook;
+        let id = context.clients[side].call(hook, &Hook::emergencyCall, Block::Latest);
+        let id = id.await.with_context(|| format!("read the contracts on {side}"))?;
+        if !id.is_zero() {
+            found.push((side, vec![Call::new(hook, &Hook::endEmergencyCall { id })]));
+        }
+    }
+    ensure!(
+        !found.is_empty(),
+        "the bridge is not paused by hand; to end any other pause, remove spec.paused and propose `change`"
+    );
+    Ok(found)
+}
+
+/// Returns the account that has paid for the transfer that left `origin` with `nonce`, or address 0 if the hook does not know it.
+async fn sender(context: &BridgeContext, deployment: &Deployment, origin: Side, nonce: u32) -> anyhow::Result<Address> {
+    let read = Hook::sendersCall {
+        nonce: U256::from(nonce),
+    };
+    let found = context.clients[origin].call(deployment.sides[origin].hook, &read, Block::Latest);
+    found
+        .await
+        .with_context(|| format!("read the sender of the {} with nonce {nonce}", origin.transfer()))
 }
 
 /// Returns the transaction with which this namespace's agents would next apply its manifest on `side`.
@@ -327,7 +377,7 @@ pub(super) async fn sign(
         for proposed in &mut proposal.transactions {
             let side = proposed.chain;
             let safe = read_safe(context, &deployment, side).await?;
-            check_nonce(proposed, &safe)?;
+            check_nonce(context, &deployment, proposed).await?;
             let account = key.address();
             ensure!(
                 safe.owners.contains(&account),
@@ -358,6 +408,14 @@ async fn check_restricted(context: &BridgeContext, deployment: &Deployment, prop
         for call in &proposed.calls {
             if let Some(HookCalls::refund(it)) = hook_call(deployment, side, call) {
                 refundable(context, deployment, side, it.nonce).await?;
+                let sender = sender(context, deployment, side, it.nonce).await?;
+                ensure!(
+                    it.recipient == sender,
+                    "nothing was signed: the refund goes to {}, and the {} came from {sender}. If that account has asked for \
+                     this, add --unrestricted",
+                    it.recipient,
+                    side.transfer()
+                );
             }
         }
         return Ok(());
@@ -372,20 +430,21 @@ async fn check_restricted(context: &BridgeContext, deployment: &Deployment, prop
     Ok(())
 }
 
-/// Returns whether `calls` are one pause, resumption or collection of fees, only cancellations, or only refunds to one account.
+/// Returns whether `calls` begin or end an emergency pause, collect the fees, or are only cancellations or only refunds.
 fn is_routine(deployment: &Deployment, side: Side, calls: &[Call]) -> bool {
+    if calls == [Proposed::pause_call(&deployment.sides[side])] {
+        return true;
+    }
     let calls: Option<Vec<_>> = calls.iter().map(|call| hook_call(deployment, side, call)).collect();
     match calls.as_deref() {
-        Some([HookCalls::pauseForEmergency(_) | HookCalls::setPaused(_) | HookCalls::collectFees(_)]) => true,
-        Some(all @ [HookCalls::refund(first), ..]) => all
-            .iter()
-            .all(|it| matches!(it, HookCalls::refund(it) if it.recipient == first.recipient)),
+        Some([HookCalls::endEmergency(_) | HookCalls::collectFees(_)]) => true,
+        Some(all @ [HookCalls::refund(_), ..]) => all.iter().all(|it| matches!(it, HookCalls::refund(_))),
         Some(all) => all.iter().all(|it| matches!(it, HookCalls::cancel(_))),
         None => false,
     }
 }
 
-/// Executes the transactions of a proposal. A failure on one chain does not prevent the attempt on the other.
+/// Executes the transactions of a proposal. A failure or a delay on one chain does not hold up the other.
 pub(super) async fn execute(
     backend: &dyn Backend,
     context: &BridgeContext,
@@ -403,9 +462,11 @@ pub(super) async fn execute(
     }
     let mut executed = Vec::new();
     let mut failures = Vec::new();
-    for proposed in &proposal.transactions {
-        let side = proposed.chain;
-        match execute_one(context, &deployment, proposed, &key).await {
+    let attempts = proposal.transactions.iter();
+    let attempts = attempts.map(|it| execute_one(context, &deployment, it, &key).map(|result| (it.chain, result)));
+    let mut attempts: FuturesUnordered<_> = attempts.collect();
+    while let Some((side, result)) = attempts.next().await {
+        match result {
             Ok(hash) if format == Format::Json => executed.push(json!({"chain": side, "transaction": hash})),
             Ok(hash) => output::text(&format!("executed on {side}, in transaction {hash}\n"))?,
             Err(error) => failures.push(format!("not executed on {side}: {}", describe_error(&error))),
@@ -424,20 +485,24 @@ async fn execute_one(
     proposed: &Proposed,
     key: &Key,
 ) -> anyhow::Result<B256> {
-    let safe = read_safe(context, deployment, proposed.chain).await?;
-    check_nonce(proposed, &safe)?;
-    let Some(call) = proposed
-        .transaction(deployment)
-        .execution(&safe, &proposed.signatures())
-    else {
-        bail!("it has {}", signers(context, proposed, &safe));
-    };
-    match context.clients[proposed.chain].transact(key, &call).await {
-        Ok(receipt) => Ok(receipt.transaction_hash),
-        // The Safe hides the reason for which one of its calls has failed.
-        Err(Error::Reverted(why)) => bail!("{}", failure(context, deployment, proposed).await.unwrap_or(why)),
-        Err(error) => Err(error.into()),
+    for _ in 0..ATTEMPTS {
+        let safe = read_safe(context, deployment, proposed.chain).await?;
+        check_nonce(context, deployment, proposed).await?;
+        let Some(call) = proposed.execution(deployment, &safe) else {
+            bail!("it has {}", signers(context, proposed, &safe));
+        };
+        match context.clients[proposed.chain].transact_shared(key, &call).await {
+            Ok(Some(receipt)) => return Ok(receipt.transaction_hash),
+            Ok(None) => {}
+            // The Safe hides the reason for which one of its calls has failed.
+            Err(Error::Reverted(why)) => bail!("{}", failure(context, deployment, proposed).await.unwrap_or(why)),
+            Err(error) => return Err(error.into()),
+        }
     }
+    bail!(
+        "another program, such as a running agent, keeps replacing the transactions of {}; pay with another account, with --key",
+        key.address()
+    )
 }
 
 fn read(file: &Path, deployment: &Deployment) -> anyhow::Result<Proposal> {
@@ -456,22 +521,23 @@ async fn read_safe(context: &BridgeContext, deployment: &Deployment, side: Side)
     safe.await.with_context(|| format!("read the Safe on {side}"))
 }
 
-/// Fails unless the transaction is the Safe's next. A signature for a later nonce could be kept, and used long afterwards.
-fn check_nonce(proposed: &Proposed, safe: &SafeState) -> anyhow::Result<()> {
+/// Fails unless the transaction can be executed next. A signature for a later nonce could be kept, and used long afterwards.
+async fn check_nonce(context: &BridgeContext, deployment: &Deployment, proposed: &Proposed) -> anyhow::Result<()> {
+    let side = proposed.chain;
+    let next = proposed.next_nonce(&context.clients[side], deployment).await;
+    let next = next.with_context(|| format!("read the contracts on {side}"))?;
     ensure!(
-        proposed.nonce == safe.nonce,
-        "the proposal has the nonce {}, and the next transaction of the Safe on {} needs {}. Unless it has already been executed \
-         there, propose it again",
-        proposed.nonce,
-        proposed.chain,
-        safe.nonce
+        proposed.nonce == next,
+        "the proposal has the nonce {}, and {side} now needs {next}. Unless it has already been executed there, propose it again",
+        proposed.nonce
     );
     Ok(())
 }
 
 /// Returns the reason for which the first call of a transaction would fail now, if it would.
 async fn failure(context: &BridgeContext, deployment: &Deployment, proposed: &Proposed) -> Option<String> {
-    let Call { to, data } = proposed.calls.first()?;
+    // The call of a pause has no signatures yet, so it would always fail.
+    let Call { to, data } = proposed.calls.first().filter(|_| !proposed.is_pause(deployment))?;
     let params = json!([{"from": deployment.sides[proposed.chain].safe, "to": to, "data": data}, Block::Latest]);
     match context.clients[proposed.chain]
         .request::<Bytes>("eth_call", params)
@@ -498,10 +564,11 @@ async fn describe(context: &BridgeContext, deployment: &Deployment, proposed: &P
         for call in &proposed.calls {
             let _ = writeln!(text, "  {}", describe_call(deployment, side, call, token.as_ref()));
             if let Some(HookCalls::refund(it)) = hook_call(deployment, side, call) {
-                let _ = match refundable(context, deployment, side, it.nonce).await {
-                    Ok(message) => writeln!(
+                let refundable = refundable(context, deployment, side, it.nonce);
+                let _ = match futures::try_join!(refundable, sender(context, deployment, side, it.nonce)) {
+                    Ok((message, sender)) => writeln!(
                         text,
-                        "    It was {} for {}, and is cancelled.",
+                        "    It was {} from {sender} for {}, and is cancelled.",
                         tokens(token.as_ref(), message.amount),
                         message.recipient
                     ),
@@ -541,11 +608,16 @@ fn describe_call(deployment: &Deployment, side: Side, call: &Call, token: Option
     let contracts = &deployment.sides[side];
     match hook_call(deployment, side, call) {
         Some(HookCalls::pauseForEmergency(_)) => "pause the bridge until it is resumed by hand".to_owned(),
-        Some(HookCalls::setPaused(it)) if it.paused => {
-            "pause the bridge, but let the agents resume it, even after an emergency pause".to_owned()
-        }
-        Some(HookCalls::setPaused(_)) => "resume the bridge".to_owned(),
-        Some(HookCalls::cancel(it)) => format!("cancel the {} with the id {}", side.other().transfer(), it.id),
+        Some(HookCalls::endEmergency(_)) => "end the pause that was made by hand".to_owned(),
+        Some(HookCalls::setPaused(it)) if it.paused => "pause the bridge, but let the agents resume it".to_owned(),
+        Some(HookCalls::setPaused(_)) => "resume the bridge, unless it is paused by hand".to_owned(),
+        Some(HookCalls::cancel(it)) => format!(
+            "cancel the {} with nonce {}, of {} for {}",
+            side.other().transfer(),
+            it.nonce,
+            tokens(token, it.amount),
+            it.recipient
+        ),
         Some(HookCalls::refund(it)) => format!(
             "refund the {} with nonce {} to {}",
             side.transfer(),
@@ -602,7 +674,7 @@ mod tests {
         let deployment = Deployment::new(Address::ZERO, Sides { foreign: 1, home: 2 }, founders);
         let contracts = deployment.sides.foreign;
         let describe = |call: &Call| describe_call(&deployment, Side::Foreign, call, None);
-        let pause = Call::new(contracts.hook, &Hook::pauseForEmergencyCall);
+        let pause = Proposed::pause_call(&contracts);
         assert_eq!(describe(&pause), "pause the bridge until it is resumed by hand");
         let release = Call::new(
             contracts.hook,
@@ -617,6 +689,12 @@ mod tests {
             is_routine(&deployment, Side::Foreign, &calls)
         };
         assert!(is_routine(&[&pause]));
+        for paused in [true, false] {
+            assert!(!is_routine(&[&Call::new(
+                contracts.hook,
+                &Hook::setPausedCall { paused }
+            )]));
+        }
         assert!(!is_routine(&[&release]) && !is_routine(&[&pause, &release, &pause]));
 
         let elsewhere = Call {

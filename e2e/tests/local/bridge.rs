@@ -251,9 +251,7 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     let page = Page::read("operations/bridge-emergency.md").unwrap();
     let follow = async |section: &str| {
         let commands = page.section(section).unwrap().blocks("sh").unwrap().concat();
-        let commands = commands
-            .replace("HASH", &hash.to_string())
-            .replace("ADDRESS", &ALICE.to_string());
+        let commands = commands.replace("HASH", &hash.to_string());
         let mut shell = Command::new("bash");
         let programs = binary("althing").unwrap().parent().unwrap().display().to_string();
         shell.env("ALTHING_STATE", bridged.consortium.state());
@@ -284,11 +282,18 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     let too_early = bridged.command(&format!("propose refund {hash} --to {ALICE}")).await;
     assert!(too_early.unwrap_err().to_string().contains("propose `cancel` first"));
     let said = follow("## Return a locked deposit").await;
+    let user = bridged.user.address();
     assert!(
-        said.contains(&format!("It was 1.5 TEST for {ALICE}, and is cancelled")),
+        said.contains(&format!("It was 1.5 TEST from {user} for {ALICE}, and is cancelled")),
         "{said}"
     );
-    assert_eq!(bridge.balance(Side::Foreign, ALICE).await.unwrap(), amount);
+    assert_eq!(bridge.balance(Side::Foreign, user).await.unwrap(), U256::from(SUPPLY));
+    let file = bridged.consortium.scratch().join("diverted.json");
+    let diverted = bridged.command(&format!("propose refund {hash} --to {ALICE}")).await;
+    std::fs::write(&file, diverted.unwrap()).unwrap();
+    let refusal = bridged.command(&format!("sign --as agency-a {}", file.display())).await;
+    let refusal = refusal.unwrap_err().to_string();
+    assert!(refusal.contains(&format!("the deposit came from {user}")), "{refusal}");
 
     // The manifest does not ask for a pause, but the agents leave this one alone. They never mint the returned deposit.
     bridged.consortium.up().await.unwrap();

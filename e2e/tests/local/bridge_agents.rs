@@ -69,6 +69,7 @@ impl Scene {
         });
         let artifacts = Artifacts::find().unwrap();
         let deployment = deploy(parties, token, &settings, &artifacts, &|_| ()).await.unwrap();
+        testing::resume(&clients, &deployment, &keys, &user).await.unwrap();
         let spender = deployment.sides.foreign.router;
         let amount = U256::MAX;
         let approval = Call::new(token, &Erc20::approveCall { spender, amount });

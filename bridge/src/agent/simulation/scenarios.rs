@@ -8,6 +8,7 @@ use super::world::{DEPTH, TURN_MS, World, toggle_sealer};
 use super::{Distortion, asked_epoch};
 use crate::OnChain;
 use crate::abi::Hook;
+use crate::agent::budget::CHANGES_PER_DAY;
 use crate::agent::signature_pool::{self, UNKNOWN_MAX};
 
 /// Runs all agents for as long as a transfer takes, with time for each to have its turn.
@@ -95,20 +96,43 @@ fn bridge_is_paused_while_one_agency_decides_votes() {
 }
 
 #[test]
-fn no_deposit_is_signed_if_the_deployer_chose_other_terms() {
-    let terms: [fn(&mut OnChain); 2] = [|it| it.threshold = 3, |it| it.token.decimals = 3];
+fn no_deposit_is_signed_if_the_two_sides_describe_the_token_differently() {
+    let terms: [fn(&mut OnChain); 2] = [|it| it.token.symbol = "USD".to_owned(), |it| it.token.decimals = 3];
     for change in terms {
         let mut world = World::new(3);
-        world.mine(Side::Foreign, |block, _| {
-            change(&mut block.settings);
-            // The deployer does not sign the correction.
-            block.settings.safe.threshold = 3;
-        });
-        world.agents.truncate(2);
+        world.mine(Side::Home, |block, _| change(&mut block.settings));
         world.transfer(Side::Foreign, 5);
         run(&mut world);
         assert!(world.look(0).problem(Cause::WrongContracts).is_some() && world.signatures.is_empty());
     }
+}
+
+#[test]
+fn agents_are_not_ready_until_they_have_resumed_new_contracts() {
+    let mut world = World::new(3);
+    for side in Side::BOTH {
+        world.mine(side, |block, _| block.settings.paused = true);
+    }
+    let status = world.look(0);
+    assert!(status.obstacle().unwrap().message.contains("until 2 of their signers"));
+    run(&mut world);
+    assert_eq!(world.look(0).problems, []);
+    assert_eq!(Side::BOTH.map(|side| world.head(side).settings.paused), [false; 2]);
+}
+
+#[test]
+fn agents_pay_for_a_bounded_number_of_changes_that_another_party_undoes() {
+    let mut world = World::new(2);
+    world.config.settings.paused = true;
+    let bound = 2 * u64::from(CHANGES_PER_DAY);
+    for _ in 0..3 * bound {
+        world.mine(Side::Foreign, |block, _| block.settings.paused = false);
+        for agent in [0, 1, 0, 1] {
+            world.now_ms += TURN_MS / 2;
+            world.look(agent);
+        }
+    }
+    assert_eq!(world.head(Side::Foreign).settings.safe.nonce, bound);
 }
 
 #[test]
