@@ -92,7 +92,8 @@ contract Hook {
     uint256 private constant MESSAGE_BYTES = 141;
     uint8 private constant MESSAGE_VERSION = 3;
     uint256 private constant BASIS_POINTS_MAX = 1000;
-    /// The offset of the refund address in Hyperlane's metadata for hooks. The router puts the sender of a transfer there.
+    /// The offset of the refund address in Hyperlane's metadata for hooks. The router puts the sender of a transfer there,
+    /// unless the sender supplies metadata of its own.
     uint256 private constant REFUND_ADDRESS_OFFSET = 66;
     bytes32 private constant DOMAIN_TYPE = keccak256("EIP712Domain(uint256 chainId,address verifyingContract)");
     bytes32 private constant PAUSE_TYPE = keccak256("EmergencyPause(uint64 nonce)");
@@ -116,7 +117,7 @@ contract Hook {
     uint64 public epochBegan = uint64(block.number);
     /// The pause that follows the agencies' manifests. A new bridge is paused, so that it takes no deposit under settings that
     /// only its deployer has chosen.
-    bool private isPaused = true;
+    bool public pausedByManifest = true;
     /// The number of emergency pauses so far, which is the nonce of the next one.
     uint64 public emergencyNonce;
     bool private restricted;
@@ -134,8 +135,8 @@ contract Hook {
     uint256 private locked;
 
     Departure[] private departures;
-    /// The account that has paid for each departure, by nonce.
-    mapping(uint256 => address) public senders;
+    /// The account to which each departure should be refunded, by nonce.
+    mapping(uint256 => address) public refundAddresses;
     Arrival[] private arrivals;
     /// One bit for each nonce that has arrived, by epoch and then by the nonce divided by 256.
     mapping(uint64 => mapping(uint256 => uint256)) private usedNonces;
@@ -191,7 +192,7 @@ contract Hook {
     }
 
     function setPaused(bool paused_) external onlySafe {
-        isPaused = paused_;
+        pausedByManifest = paused_;
         emit PauseSet(paused_);
     }
 
@@ -275,7 +276,9 @@ contract Hook {
         check(recipient, amount);
         use(leaving, amount);
         departures.push(Departure(address(uint160(uint256(recipient))), uint64(block.number), uint128(amount)));
-        if (metadata.length >= REFUND_ADDRESS_OFFSET + 20) senders[nonce] = address(bytes20(metadata[REFUND_ADDRESS_OFFSET:]));
+        if (metadata.length >= REFUND_ADDRESS_OFFSET + 20) {
+            refundAddresses[nonce] = address(bytes20(metadata[REFUND_ADDRESS_OFFSET:]));
+        }
         if (token == address(0)) return;
         // A token may call a recipient before it moves the payment. The amount that is about to leave would then pass for a
         // surplus, and hide a deposit that has arrived short.
@@ -350,7 +353,7 @@ contract Hook {
     /// Returns whether either kind of pause is in force.
     // slither-disable-next-line timestamp
     function paused() public view returns (bool) {
-        return isPaused || emergency != 0;
+        return pausedByManifest || emergency != 0;
     }
 
     /// Returns the amounts that may leave and arrive now.

@@ -162,10 +162,10 @@ sol! {
         function limits() returns (Limits);
         function left() returns (uint256 toLeave, uint256 toArrive);
         function allowList() returns (bool restricted, address[] accounts);
-        function paused() returns (bool);
+        function pausedByManifest() returns (bool);
         function emergency() returns (bytes32);
         function emergencyNonce() returns (uint64);
-        function senders(uint256 nonce) returns (address);
+        function refundAddresses(uint256 nonce) returns (address);
         function fee() returns (Fee);
         function epoch() returns (uint64);
         function epochBegan() returns (uint64);

@@ -94,8 +94,7 @@ pub fn next_change(
     effects.extend(differences.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
     // The deployer of a new bridge may have listed more accounts of its own than one transaction removes.
     let has_strangers = list.is_some() && listed.difference(wanted).count() > LIST_STEP;
-    // An emergency pause hides whether the other pause is set too.
-    if on_chain.paused && !on_chain.is_emergency && !desired.paused && !has_strangers {
+    if on_chain.paused && !desired.paused && !has_strangers {
         calls.push(set_paused(false));
         effects.push("resume".to_owned());
     }

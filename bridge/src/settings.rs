@@ -28,8 +28,9 @@ pub struct OnChain {
     /// this only on the foreign chain, so that withdrawals from the group's chain stay unrestricted.
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
+    /// Whether the pause that follows the manifests is set. See also [`Self::is_closed`].
     pub paused: bool,
-    /// Whether the agencies have made the present pause by hand. They must then also end it by hand.
+    /// Whether the agencies have paused the bridge by hand. They must then also end that pause by hand.
     pub is_emergency: bool,
     pub epoch: u64,
     /// The number of the block in which the epoch began. For epoch 0, that is the block that created the hook.
@@ -37,6 +38,13 @@ pub struct OnChain {
     /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,
+}
+
+impl OnChain {
+    /// Returns whether either kind of pause is in force, so that the contracts refuse transfers and deliveries.
+    pub const fn is_closed(&self) -> bool {
+        self.paused || self.is_emergency
+    }
 }
 
 /// The reason why declared bridge settings are invalid. Such settings are never deployed or signed.

@@ -320,7 +320,7 @@ impl<'a> Reader<'a> {
         self.require(
             found == on_chain.token,
             format_args!(
-                "the token is {}, and the bridge was deployed for {}",
+                "the token is {}, and the bridge was deployed for {}; deploy it again",
                 describe(&found),
                 describe(&on_chain.token)
             ),
@@ -340,7 +340,7 @@ impl<'a> Reader<'a> {
             fee: self.get(hook, Hook::feeCall).await?.into(),
             restricted: list.restricted,
             listed: list.accounts.into_iter().collect(),
-            paused: self.get(hook, Hook::pausedCall).await?,
+            paused: self.get(hook, Hook::pausedByManifestCall).await?,
             is_emergency: !self.get(hook, Hook::emergencyCall).await?.is_zero(),
             epoch: self.get(hook, Hook::epochCall).await?,
             epoch_began: self.get(hook, Hook::epochBeganCall).await?,

@@ -298,10 +298,7 @@ fn other_token(view: View<'_>) -> Option<Problem> {
 /// Returns a problem while new contracts wait for the first transaction of their Safe, which resumes them.
 fn not_opened(view: View<'_>, config: &Config) -> Option<Problem> {
     let settings = |side: Side| &view.snapshots[side].settings;
-    let is_new = |side: &Side| {
-        let found = settings(*side);
-        found.paused && !found.is_emergency && found.safe.nonce == 0
-    };
+    let is_new = |side: &Side| settings(*side).paused && settings(*side).safe.nonce == 0;
     let side = Side::BOTH
         .into_iter()
         .find(is_new)

@@ -210,7 +210,12 @@ impl Core {
             paused: config.settings.paused || is_unsafe,
             ..config.settings.clone()
         };
+        // A change would resume new contracts, which must stay paused if their deployer has cheated.
+        let is_wrong = verdict.problems.iter().any(|it| it.cause == Cause::WrongContracts);
         let changes = Side::BOTH.map(|side| {
+            if is_wrong {
+                return None;
+            }
             let epoch = (verdict.epoch_due == Some(side)).then_some(config.reconciled);
             plan.change(side, &desired, epoch)
         });
@@ -404,7 +409,7 @@ impl Plan<'_> {
             let signed = core.signature_pool.signatures(origin, sent, &settings.validators);
             let entry = (signature_pool::kind(origin), message.nonce, sent.id);
             self.sign(&signed, entry, || deployment.digest(origin, message, settings.epoch));
-            let is_due = !settings.paused
+            let is_due = !settings.is_closed()
                 && self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
                 && self.has_room(side)
                 && deliveries_left > 0

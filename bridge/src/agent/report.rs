@@ -145,7 +145,7 @@ impl Report<'_> {
             fee: settings.fee,
             left_today: snapshot.left,
             has_allow_list: settings.restricted,
-            paused: settings.paused,
+            paused: settings.is_closed(),
             epoch: settings.epoch,
             sent: history.end().sent.into(),
             under_way: self.view.under_way(side).count() as u64,

@@ -100,6 +100,8 @@ async fn no_manifest_ends_an_emergency_pause() {
     for paused in [true, false] {
         desired.paused = paused;
         rig.change(Home, &desired, &rig.keys).await;
+        // The manifest's own pause must already be set when the emergency ends.
+        assert_eq!(rig.verify(Home).await.unwrap().paused, paused);
         refused(rig.deliver(Foreign, &message).await, "paused");
     }
     assert_eq!(rig.verify(Home).await.unwrap().limits, desired.limits);
@@ -146,7 +148,7 @@ async fn emergency_pause_outlasts_other_transactions_and_is_executed_once() {
     desired.limits.minimum += U256::ONE;
     assert_eq!(rig.change(Home, &desired, &rig.keys).await, 1);
     rig.send(Home, &pause).await.unwrap();
-    assert!(rig.verify(Home).await.unwrap().paused);
+    assert!(rig.verify(Home).await.unwrap().is_emergency);
     rig.by_hand(Home, end_emergency(&rig).await).await.unwrap();
     refused(rig.send(Home, &pause).await, "GS026");
 }
@@ -179,7 +181,7 @@ async fn hook_records_the_contract_that_has_paid_and_not_the_transactions_sender
     let relayed = TestToken::repeatCall::new((to, data, U256::ONE));
     rig.send(Foreign, &Call::new(wallet, &relayed)).await.unwrap();
     for (side, nonce, sender) in [(Foreign, 0, user), (Home, 0, user), (Foreign, 1, wallet)] {
-        let read = Hook::sendersCall::new((U256::from(nonce),));
+        let read = Hook::refundAddressesCall::new((U256::from(nonce),));
         let found = rig.clients[side].call(rig.deployment.sides[side].hook, &read, Block::Latest);
         assert_eq!(found.await.unwrap(), sender);
     }

@@ -16,7 +16,7 @@ use althing_bridge::proposal::{Proposal, Proposed};
 use althing_bridge::rpc::{Block, Error};
 use althing_bridge::safe::SafeState;
 use althing_bridge::{Call, Contracts, Deployment, Key, Message, read_settings, read_token};
-use althing_bridge_types::{Side, Stage, Token, Transfer};
+use althing_bridge_types::{Founding, Side, Stage, Token, Transfer};
 use althing_operator::name::{AgencyName, AgentName};
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
@@ -51,7 +51,7 @@ pub(super) enum Action {
     Refund {
         /// The hash of the deposit or the withdrawal
         transaction: B256,
-        /// The recipient [default: the account that has paid for the transfer]
+        /// The recipient [default: the transfer's refund address, which is normally its sender]
         #[arg(long, value_name = "ADDRESS", value_parser = recipient)]
         to: Option<Address>,
     },
@@ -121,7 +121,7 @@ pub(super) struct SignArgs {
     file: PathBuf,
     #[command(flatten)]
     account: Account,
-    /// Sign even a proposal that can pay any account: a release, a refund to another than the sender, mixed calls, or a call that cannot be explained
+    /// Sign even a proposal that can give away locked tokens: a release, a refund to another account, mixed calls, or a call that cannot be explained
     #[arg(long)]
     unrestricted: bool,
 }
@@ -236,11 +236,11 @@ async fn calls_of(
             for Transfer { nonce, .. } in transfers {
                 let recipient = match to {
                     Some(to) => *to,
-                    None => sender(context, deployment, side, nonce).await?,
+                    None => refund_address(context, deployment, side, nonce).await?,
                 };
                 ensure!(
                     !recipient.is_zero(),
-                    "the transfer does not name its sender; name the recipient with --to"
+                    "the transfer has no refund address; name the recipient with --to"
                 );
                 calls.push(Call::new(hook(side), &Hook::refundCall { nonce, recipient }));
             }
@@ -294,7 +294,11 @@ async fn resumptions(
         let id = context.clients[side].call(hook, &Hook::emergencyCall, Block::Latest);
         let id = id.await.with_context(|| format!("read the contracts on {side}"))?;
         if !id.is_zero() {
-            found.push((side, vec![Call::new(hook, &Hook::endEmergencyCall { id })]));
+            // The agents may not run, so the pause that they would set comes first.
+            let stays_paused = context.declared.settings.paused || context.hazard.is_some();
+            let pause = stays_paused.then(|| Call::new(hook, &Hook::setPausedCall { paused: true }));
+            let end = Call::new(hook, &Hook::endEmergencyCall { id });
+            found.push((side, pause.into_iter().chain([end]).collect()));
         }
     }
     ensure!(
@@ -304,15 +308,24 @@ async fn resumptions(
     Ok(found)
 }
 
-/// Returns the account that has paid for the transfer that left `origin` with `nonce`, or address 0 if the hook does not know it.
-async fn sender(context: &BridgeContext, deployment: &Deployment, origin: Side, nonce: u32) -> anyhow::Result<Address> {
-    let read = Hook::sendersCall {
+/// Returns the refund address of the transfer that left `origin` with `nonce`, or address 0 if it has none. It is the account
+/// that has paid, unless that account has named another.
+async fn refund_address(
+    context: &BridgeContext,
+    deployment: &Deployment,
+    origin: Side,
+    nonce: u32,
+) -> anyhow::Result<Address> {
+    let read = Hook::refundAddressesCall {
         nonce: U256::from(nonce),
     };
     let found = context.clients[origin].call(deployment.sides[origin].hook, &read, Block::Latest);
-    found
-        .await
-        .with_context(|| format!("read the sender of the {} with nonce {nonce}", origin.transfer()))
+    found.await.with_context(|| {
+        format!(
+            "read the refund address of the {} with nonce {nonce}",
+            origin.transfer()
+        )
+    })
 }
 
 /// Returns the transaction with which this namespace's agents would next apply its manifest on `side`.
@@ -374,24 +387,18 @@ pub(super) async fn sign(
     let mut report = "Nothing was signed. To sign, add --as AGENCY.".to_owned();
     if let Some(key) = &key {
         report.clear();
+        let mut failures_allowed = proposal.transactions.len() - 1;
         for proposed in &mut proposal.transactions {
             let side = proposed.chain;
-            let safe = read_safe(context, &deployment, side).await?;
-            check_nonce(context, &deployment, proposed).await?;
-            let account = key.address();
-            ensure!(
-                safe.owners.contains(&account),
-                "{account} is not an owner of the Safe on {side}"
-            );
-            if !args.unrestricted {
-                check_restricted(context, &deployment, proposed).await?;
-            }
-            proposed.sign(&deployment, key);
-            let _ = writeln!(
-                report,
-                "Signed for {side}. It now has {}.",
-                signers(context, proposed, &safe)
-            );
+            let _ = match sign_one(context, &deployment, proposed, key, args.unrestricted).await {
+                Ok(signers) => writeln!(report, "Signed for {side}. It now has {signers}."),
+                // Neither a chain that is down, nor an agency that executes only one half, may keep the other chain open.
+                Err(error) if proposed.is_pause(&deployment) && failures_allowed > 0 => {
+                    failures_allowed -= 1;
+                    writeln!(report, "Not signed for {side}: {}", describe_error(&error))
+                }
+                Err(error) => return Err(error),
+            };
         }
         std::fs::write(&args.file, proposal.render()).with_context(|| format!("write {}", args.file.display()))?;
     }
@@ -401,6 +408,43 @@ pub(super) async fn sign(
     }
 }
 
+/// Checks a transaction, and adds the signature of `key`. Returns a description of the signatures that it then has.
+async fn sign_one(
+    context: &BridgeContext,
+    deployment: &Deployment,
+    proposed: &mut Proposed,
+    key: &Key,
+    is_unrestricted: bool,
+) -> anyhow::Result<String> {
+    let side = proposed.chain;
+    let safe = read_safe(context, deployment, side).await?;
+    check_nonce(context, deployment, proposed).await?;
+    let account = key.address();
+    ensure!(
+        safe.owners.contains(&account),
+        "{account} is not an owner of the Safe on {side}"
+    );
+    if !is_unrestricted {
+        check_restricted(context, deployment, proposed).await?;
+    }
+    proposed.sign(deployment, key);
+    Ok(signers(context, proposed, &safe))
+}
+
+/// Fails if the agents would refuse these contracts. New contracts are paused so that such ones never take a deposit.
+async fn check_resumable(context: &BridgeContext) -> anyhow::Result<()> {
+    let bridge = context.verified().await?;
+    let present = Founding::of(&context.settings()?);
+    let accepted = context.declared.founding.as_ref().unwrap_or(&present);
+    ensure!(
+        Side::BOTH
+            .iter()
+            .all(|side| accepted.admits(&bridge.settings[*side].founding)),
+        "its first signers or their threshold are not those that your manifest accepts (docs/bridge.md)"
+    );
+    Ok(())
+}
+
 /// Fails unless a transaction is of a kind whose effect is limited, so that its author cannot hide a payment in it.
 async fn check_restricted(context: &BridgeContext, deployment: &Deployment, proposed: &Proposed) -> anyhow::Result<()> {
     let side = proposed.chain;
@@ -408,13 +452,12 @@ async fn check_restricted(context: &BridgeContext, deployment: &Deployment, prop
         for call in &proposed.calls {
             if let Some(HookCalls::refund(it)) = hook_call(deployment, side, call) {
                 refundable(context, deployment, side, it.nonce).await?;
-                let sender = sender(context, deployment, side, it.nonce).await?;
+                let expected = refund_address(context, deployment, side, it.nonce).await?;
                 ensure!(
-                    it.recipient == sender,
-                    "nothing was signed: the refund goes to {}, and the {} came from {sender}. If that account has asked for \
-                     this, add --unrestricted",
-                    it.recipient,
-                    side.transfer()
+                    it.recipient == expected,
+                    "nothing was signed: the refund goes to {}, and the transfer's refund address is {expected}. If the \
+                     sender has asked for this, add --unrestricted",
+                    it.recipient
                 );
             }
         }
@@ -427,6 +470,11 @@ async fn check_restricted(context: &BridgeContext, deployment: &Deployment, prop
          tokens. If it is meant to change the settings, compare your manifest with its author's. Otherwise check every call \
          above, and add --unrestricted"
     );
+    let resume = Call::new(deployment.sides[side].hook, &Hook::setPausedCall { paused: false });
+    if proposed.calls.contains(&resume) {
+        let checked = check_resumable(context).await;
+        checked.context("nothing was signed: this change resumes a bridge that the agents refuse")?;
+    }
     Ok(())
 }
 
@@ -438,6 +486,7 @@ fn is_routine(deployment: &Deployment, side: Side, calls: &[Call]) -> bool {
     let calls: Option<Vec<_>> = calls.iter().map(|call| hook_call(deployment, side, call)).collect();
     match calls.as_deref() {
         Some([HookCalls::endEmergency(_) | HookCalls::collectFees(_)]) => true,
+        Some([HookCalls::setPaused(it), HookCalls::endEmergency(_)]) => it.paused,
         Some(all @ [HookCalls::refund(_), ..]) => all.iter().all(|it| matches!(it, HookCalls::refund(_))),
         Some(all) => all.iter().all(|it| matches!(it, HookCalls::cancel(_))),
         None => false,
@@ -485,7 +534,7 @@ async fn execute_one(
     proposed: &Proposed,
     key: &Key,
 ) -> anyhow::Result<B256> {
-    for _ in 0..ATTEMPTS {
+    for attempt in 1..=ATTEMPTS {
         let safe = read_safe(context, deployment, proposed.chain).await?;
         check_nonce(context, deployment, proposed).await?;
         let Some(call) = proposed.execution(deployment, &safe) else {
@@ -494,6 +543,8 @@ async fn execute_one(
         match context.clients[proposed.chain].transact_shared(key, &call).await {
             Ok(Some(receipt)) => return Ok(receipt.transaction_hash),
             Ok(None) => {}
+            // The agent may have used the nonce first.
+            Err(Error::Refused { .. }) if attempt < ATTEMPTS => {}
             // The Safe hides the reason for which one of its calls has failed.
             Err(Error::Reverted(why)) => bail!("{}", failure(context, deployment, proposed).await.unwrap_or(why)),
             Err(error) => return Err(error.into()),
@@ -565,10 +616,10 @@ async fn describe(context: &BridgeContext, deployment: &Deployment, proposed: &P
             let _ = writeln!(text, "  {}", describe_call(deployment, side, call, token.as_ref()));
             if let Some(HookCalls::refund(it)) = hook_call(deployment, side, call) {
                 let refundable = refundable(context, deployment, side, it.nonce);
-                let _ = match futures::try_join!(refundable, sender(context, deployment, side, it.nonce)) {
-                    Ok((message, sender)) => writeln!(
+                let _ = match futures::try_join!(refundable, refund_address(context, deployment, side, it.nonce)) {
+                    Ok((message, address)) => writeln!(
                         text,
-                        "    It was {} from {sender} for {}, and is cancelled.",
+                        "    It was {} for {}, and is cancelled. Its refund address is {address}.",
                         tokens(token.as_ref(), message.amount),
                         message.recipient
                     ),

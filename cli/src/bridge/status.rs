@@ -41,7 +41,7 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
                 "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
                 "limits": set.limits, "fee": set.fee, "leftToday": sums.left,
-                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused,
+                "allowList": set.restricted.then_some(&set.listed), "paused": set.is_closed(),
                 "emergencyPause": set.is_emergency, "epoch": set.epoch,
                 "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe.nonce,
             })
@@ -64,9 +64,9 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     let state = closure.map_or("open", Closure::state);
     row("state", &|it| {
         let state = match (settings[it].paused, settings[it].is_emergency) {
-            (true, true) => "paused by hand",
+            (_, true) => "paused by hand",
             (true, false) => "paused",
-            (false, _) => state,
+            (false, false) => state,
         };
         state.to_owned()
     });

@@ -206,7 +206,7 @@ async fn find_transfers(
 
 fn stage(bridge: &Bridge<'_>, seen: &Seen, transfer: &Transfer) -> String {
     let needed = bridge.settings[transfer.origin.other()].threshold;
-    let is_paused = Side::BOTH.iter().any(|side| bridge.settings[*side].paused);
+    let is_paused = Side::BOTH.iter().any(|side| bridge.settings[*side].is_closed());
     stage_text(transfer, seen.blocks_due, needed, is_paused)
 }
 

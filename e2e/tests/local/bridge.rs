@@ -4,7 +4,7 @@ use std::io::Write;
 
 use alloy_primitives::{Address, U256};
 use althing_bridge::Call;
-use althing_bridge::abi::Erc20;
+use althing_bridge::abi::{Erc20, Hook};
 use althing_bridge::state::Bridge;
 use althing_bridge::testing::fund;
 use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
@@ -165,6 +165,34 @@ async fn deployer_cannot_freeze_the_contracts_and_agents_notice_another_manager(
     assert!(refusal.contains("already have the settings"), "{refusal}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn no_change_by_hand_resumes_contracts_that_the_agents_refuse() {
+    let _room = room::enter().await;
+    let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
+    let hook = bridged.deployment.sides.foreign.hook;
+    let pause = Call::new(hook, &Hook::setPausedCall { paused: true });
+    let file = bridged.consortium.scratch().join("proposal.json");
+    let propose = async |words: &str| std::fs::write(&file, bridged.command(words).await.unwrap()).unwrap();
+    let on_file = async |words: &str| bridged.command(&format!("{words} {}", file.display())).await;
+    // This code answers every call with the number 3, which is not the number of decimals that the bridge was deployed for.
+    let code = json!([bridged.deployment.token, "0x600360005260206000f3"]);
+    bridged
+        .clients
+        .foreign
+        .request::<Value>("anvil_setCode", code)
+        .await
+        .unwrap();
+    propose(&format!("propose call --chain foreign hook:{}", pause.data)).await;
+    for agency in ["agency-a", "agency-b"] {
+        on_file(&format!("sign --unrestricted --as {agency}")).await.unwrap();
+    }
+    on_file("execute --key KEY").await.unwrap();
+
+    propose("propose change").await;
+    let refusal = on_file("sign --as agency-a").await.unwrap_err().to_string();
+    assert!(refusal.contains("resumes a bridge that the agents refuse"), "{refusal}");
+}
+
 async fn doctor_says(bridged: &Bridged, words: &str) {
     let says = || async {
         let output = bridged
@@ -271,7 +299,7 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
         "{said}"
     );
     let bridge = Bridge::open(&bridged.clients, deployment).await.unwrap();
-    assert!(bridge.settings.foreign.paused && bridge.settings.home.paused);
+    assert!(bridge.settings.foreign.is_emergency && bridge.settings.home.is_emergency);
     let replay = format!(
         "execute {} --key KEY",
         bridged.consortium.scratch().join("pause.json").display()
@@ -284,7 +312,7 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     let said = follow("## Return a locked deposit").await;
     let user = bridged.user.address();
     assert!(
-        said.contains(&format!("It was 1.5 TEST from {user} for {ALICE}, and is cancelled")),
+        said.contains(&format!("It was 1.5 TEST for {ALICE}, and is cancelled")),
         "{said}"
     );
     assert_eq!(bridge.balance(Side::Foreign, user).await.unwrap(), U256::from(SUPPLY));
@@ -293,7 +321,7 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     std::fs::write(&file, diverted.unwrap()).unwrap();
     let refusal = bridged.command(&format!("sign --as agency-a {}", file.display())).await;
     let refusal = refusal.unwrap_err().to_string();
-    assert!(refusal.contains(&format!("the deposit came from {user}")), "{refusal}");
+    assert!(refusal.contains(&format!("refund address is {user}")), "{refusal}");
 
     // The manifest does not ask for a pause, but the agents leave this one alone. They never mint the returned deposit.
     bridged.consortium.up().await.unwrap();
@@ -303,6 +331,22 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     until("the bridge to open", PATIENCE, is_open).await.unwrap();
     assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
     assert_eq!(bridge.balance(Side::Home, ALICE).await.unwrap(), U256::ZERO);
+
+    // An agency that executes only the group's half of a pause does not keep the others from signing the rest.
+    let [whole, half] = ["whole.json", "half.json"].map(|name| bridged.consortium.scratch().join(name));
+    std::fs::write(&whole, bridged.command("propose pause").await.unwrap()).unwrap();
+    std::fs::write(&half, bridged.command("propose pause --chain group").await.unwrap()).unwrap();
+    for words in ["sign --as agency-a", "sign --as agency-b", "execute --key KEY"] {
+        bridged.command(&format!("{words} {}", half.display())).await.unwrap();
+    }
+    let said = bridged
+        .command(&format!("sign --as agency-a {}", whole.display()))
+        .await;
+    let said = said.unwrap();
+    assert!(
+        said.contains("Signed for the foreign chain") && said.contains("Not signed for the group"),
+        "{said}"
+    );
 
     // The lock can still be paused when the group is down.
     for node in bridged.consortium.members().unwrap() {

@@ -102,8 +102,10 @@ fn no_deposit_is_signed_if_the_two_sides_describe_the_token_differently() {
         let mut world = World::new(3);
         world.mine(Side::Home, |block, _| change(&mut block.settings));
         world.transfer(Side::Foreign, 5);
+        world.mine(Side::Foreign, |block, _| block.settings.paused = true);
         run(&mut world);
         assert!(world.look(0).problem(Cause::WrongContracts).is_some() && world.signatures.is_empty());
+        assert!(world.head(Side::Foreign).settings.paused, "the agents have resumed it");
     }
 }
 
