@@ -7,7 +7,6 @@
 use alloy_primitives::{Address, B256, Bytes, TxKind, U256};
 use alloy_sol_types::{SolCall, SolValue};
 use althing_bridge_types::{Settings, Side, Sides, Token};
-use althing_types::text::shortened;
 use anyhow::{Context, anyhow, ensure};
 use serde_json::json;
 
@@ -19,11 +18,11 @@ use crate::key::Key;
 use crate::rpc::{Block, Client};
 use crate::script;
 use crate::settings::{LIST_STEP, accounts, check_settings};
+use crate::token::read_token;
 use crate::verify::{check_block_number, verify};
 
 /// How many of the deploying account's latest transactions are searched for a deployment to resume.
 const NONCES_SEARCHED: u64 = 32;
-const NAME_CHARACTERS_MAX: usize = 64;
 
 /// A client for one chain and the key of the account that deploys there. The account pays for gas, and retains no
 /// control over the bridge.
@@ -157,29 +156,6 @@ impl Party<'_> {
         let spawner = spawner.context("the receipt names no contract")?;
         Ok(spawner.create2_from_code(B256::ZERO, founder))
     }
-}
-
-/// Reads the name, symbol and decimals of an ERC-20 token. Fails if a request fails, or the contract has no decimals.
-pub async fn read_token(client: &Client, token: Address) -> anyhow::Result<Token> {
-    let found = token_at(client, token, Block::Latest).await;
-    found.with_context(|| format!("spec.token {token} is no ERC-20 token of the foreign chain"))
-}
-
-/// Reads the name, symbol and decimals that an ERC-20 token has in `block`.
-pub(crate) async fn token_at(client: &Client, token: Address, block: Block) -> Result<Token, crate::rpc::Error> {
-    let decimals = client.call(token, &Erc20::decimalsCall, block).await?;
-    // ERC-20 makes `name` and `symbol` optional, and some old tokens do not return them as strings.
-    let text = |answer: Result<String, _>| match answer {
-        Ok(text) => Ok(shortened(&text, NAME_CHARACTERS_MAX)),
-        Err(crate::rpc::Error::Reverted(_) | crate::rpc::Error::OtherContract { .. }) => Ok("TOKEN".to_owned()),
-        Err(error) => Err(error),
-    };
-    Ok(Token {
-        address: token,
-        name: text(client.call(token, &Erc20::nameCall, block).await)?,
-        symbol: text(client.call(token, &Erc20::symbolCall, block).await)?,
-        decimals,
-    })
 }
 
 /// Returns the parameters of a deployment, which the `Founder` on each chain stores.

@@ -16,7 +16,7 @@
 //!   `bridge/contracts`.
 //! - `deployment` and `message` derive the contract addresses, and the messages and digests of transfers.
 //! - `script` lists the deployment steps, and `deploy` runs them on both chains.
-//! - `verify` checks deployed contracts and reads their settings.
+//! - `verify` checks deployed contracts and reads their settings, and `token` reads a token's name and decimals.
 //! - `settings` validates declared settings, and `change` derives the Safe transaction that applies them.
 //! - `safe` builds the transactions of a Safe, and `proposal` is the file in which agencies sign one without their agents.
 //! - `group` reads a group's governance state, and deals with the managers of its contracts.
@@ -41,13 +41,15 @@ mod script;
 mod settings;
 pub mod state;
 pub mod testing;
+mod token;
 mod verify;
 
 pub use abi::Call;
 pub use artifacts::Artifacts;
-pub use deploy::{Party, deploy, read_token};
+pub use deploy::{Party, deploy};
 pub use deployment::{Contracts, Deployment, domain};
 pub use key::{Fees, Key, KeyError, Signature, Unsigned};
 pub use message::Message;
 pub use settings::{InvalidSettings, OnChain, check_settings};
+pub use token::read_token;
 pub use verify::{VerifyError, read_settings, verify};

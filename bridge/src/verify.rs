@@ -10,11 +10,11 @@ use althing_bridge_types::{Founding, Side, Sides, Token};
 use serde_json::json;
 
 use crate::abi::{Charter, Erc20, Founder, Hook, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
-use crate::deploy::token_at;
 use crate::deployment::{Contracts, Deployment};
 use crate::rpc::{self, Block, Client};
 use crate::safe::{SENTINEL, SafeState};
 use crate::settings::OnChain;
+use crate::token::token_at;
 use crate::{group, script};
 
 /// The reason why a bridge's contracts could not be verified.

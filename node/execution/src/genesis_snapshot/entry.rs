@@ -4,7 +4,7 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
 use althing_types::codec::TRANSACTION_BYTES_MAX;
 use althing_types::genesis::{AccountFault, EvmHash, check_address, check_nonce};
-use althing_types::{Address, Bytes, Genesis, U256};
+use althing_types::{Address, B256, Bytes, Genesis, U256};
 
 use crate::system::WriterList;
 use crate::tables::page::{PAGE_BYTES, Page, ROW_BYTES_MAX};
@@ -75,6 +75,25 @@ impl std::fmt::Display for Options {
             "Keccak256"
         };
         write!(f, "fiscoSemantics: {} and evmHash: {hash}", self.fisco_semantics)
+    }
+}
+
+/// The snapshot that a genesis names, and the properties of the group that the snapshot must fit.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Expected {
+    pub(super) hash: B256,
+    pub(super) options: Options,
+    pub(super) has_committee: bool,
+}
+
+impl Expected {
+    /// Returns `None` if `genesis` names no snapshot.
+    pub(crate) fn of(genesis: &Genesis) -> Option<Self> {
+        genesis.snapshot.map(|snapshot| Self {
+            hash: snapshot.hash,
+            options: Options::of(genesis),
+            has_committee: !genesis.committee.seats.is_empty(),
+        })
     }
 }
 

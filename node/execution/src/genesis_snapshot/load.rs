@@ -3,12 +3,12 @@
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::CRUD;
 use althing_types::genesis::StateKind;
-use althing_types::{Address, B256, Bytes, Genesis, RecoveredTransaction, StateError, StateReader, U256};
+use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateError, StateReader, U256};
 use revm::bytecode::Bytecode;
 use revm::context::JournalTr;
 use revm::state::Account as JournalAccount;
 
-use super::entry::{Entry, Options, page_slot};
+use super::entry::{Entry, Expected, page_slot};
 use super::progress::{LOADER, PROGRESS_SLOT, Progress, mark, missing_chunks};
 use super::tree::{leaf, proven_hash};
 use crate::evm_hash::code_hash;
@@ -31,25 +31,6 @@ pub(super) struct ChunkCall {
     pub(super) count: u64,
     pub(super) proof: Vec<B256>,
     pub(super) entries: Bytes,
-}
-
-/// The snapshot that a genesis names, and the properties of the group that the snapshot must fit.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Expected {
-    hash: B256,
-    options: Options,
-    has_committee: bool,
-}
-
-impl Expected {
-    /// Returns `None` if `genesis` names no snapshot.
-    pub(crate) fn of(genesis: &Genesis) -> Option<Self> {
-        genesis.snapshot.map(|snapshot| Self {
-            hash: snapshot.hash,
-            options: Options::of(genesis),
-            has_committee: !genesis.committee.seats.is_empty(),
-        })
-    }
 }
 
 /// Decides which transactions a genesis snapshot allows in the block after a given state.

@@ -28,10 +28,11 @@ mod records;
 mod tree;
 
 pub use constructor::{ConstructorError, run_constructor};
+pub(crate) use entry::Expected;
 pub use entry::{ENTRY_BYTES_MAX, Entry, EntryError, Options};
 pub use export::{export_account, export_slot};
 pub use file::{FileError, ReadAt, Reader, Writer};
 pub use load::Gate;
-pub(crate) use load::{Chunk, Expected, Treatment};
+pub(crate) use load::{Chunk, Treatment};
 pub use progress::{LOADER, Progress, missing_chunks};
 pub use records::{KeyRows, RecordError, TableSchema, frozen_count, managers, name_version};
