@@ -24,7 +24,7 @@ part=${1:-}
 node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
 case $part in
   pauses) pauses "${@:2}" ;;
-  throughput | latency | idle | memory | restart | editions | attacks | wan) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
+  throughput | latency | idle | memory | restart | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
   stores) needs=(npm postgres mongodb) measured=("$node") drivers=("$cli" "$bench") ;;
   peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
@@ -53,7 +53,29 @@ build() {
   cargo build --locked --profile "$profile" "${options[@]}"
 }
 
+# Builds the node and the command line of another commit into the folder $base, unless they are there already.
+build_base() {
+  [ ! -x "$base/althing-node" ] || return 0
+  rm -rf "$base"
+  mkdir -p "$base/source"
+  git archive "$commit" | tar -x -C "$base/source"
+  cp -a .cargo "$base/source/"
+  # A folder of its own, because Cargo would take one commit's build of a crate for the other's.
+  (cd "$base/source" && CARGO_TARGET_DIR=$base/target cargo build --locked --release \
+    --package althing-local --bin althing --package althing-node --bin althing-node)
+  mv "$base/target/release/althing" "$base/target/release/althing-node" "$base"
+  rm -rf "$base/source" "$base/target"
+}
+
+if [ "$part" = compare ]; then
+  commit=$(git rev-parse --quiet --verify "${BASE:-}^{commit}") ||
+    { echo "bench.sh: BASE='${BASE:-}' is no commit; name the one to compare with, as in: make bench PART=compare BASE=main" >&2 && exit 2; }
+  base=$cache/bench/$commit
+  set -- "$@" --base "$base"
+fi
+
 scripts/setup.sh build "${needs[@]}"
+[ "$part" != compare ] || step "optimised build of commit $commit" build_base
 rm -rf "$ALTHING_BIN"
 mkdir -p "$ALTHING_BIN"
 [ ${#drivers[@]} -eq 0 ] || step "development build of ${drivers[*]#*=}" build dev debug "${drivers[@]}"

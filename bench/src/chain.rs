@@ -1,15 +1,18 @@
 //! The group under test: four sealers, one token, accounts that own some of it.
 
-use std::time::Duration;
+use std::path::Path;
+use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, U256};
 use althing_e2e::{Account, Consortium, Edition, Manifests, Member, Rpc, token};
 use anyhow::ensure;
 
+use crate::fill;
+
 /// The group under test.
 pub(crate) const GROUP: u32 = 1;
 /// Accounts sign as at this height, so that transactions of the SM edition, good for 500 blocks, have the largest limit there is.
-const LIMIT_AHEAD: u64 = 500;
+pub(crate) const LIMIT_AHEAD: u64 = 500;
 /// Sealers of the group.
 pub(crate) const SEALERS: usize = 4;
 /// Tokens of each account at the beginning.
@@ -24,8 +27,10 @@ pub(crate) struct Chain {
     /// A client of each.
     pub(crate) clients: Vec<Rpc>,
     pub(crate) token: Address,
-    /// Accounts that own some of it; all are at nonce 0.
+    /// Accounts that own some of it. They start at nonce 0.
     pub(crate) accounts: Vec<Account>,
+    /// Whether the sealers work even without transactions.
+    pub(crate) is_never_idle: bool,
 }
 
 impl Chain {
@@ -51,9 +56,18 @@ impl Chain {
 
     /// The same for the first group of these manifests, which the first nodes seal.
     pub(crate) async fn from_manifests(manifests: &Manifests, accounts: usize) -> anyhow::Result<Self> {
+        Self::with_programs(manifests, accounts, None).await
+    }
+
+    /// The same with the programs in the folder of another build, if one is given.
+    pub(crate) async fn with_programs(
+        manifests: &Manifests,
+        accounts: usize,
+        programs: Option<&Path>,
+    ) -> anyhow::Result<Self> {
         let sealers = manifests.groups[0].sealers.len();
         let edition = manifests.edition;
-        let consortium = Consortium::start(manifests).await?;
+        let consortium = Consortium::start_with_programs(manifests, programs).await?;
         let members: Vec<Member> = consortium.members()?.into_iter().take(sealers).collect();
         let clients = members
             .iter()
@@ -66,7 +80,49 @@ impl Chain {
             clients,
             token,
             accounts,
+            is_never_idle: false,
         })
+    }
+
+    /// Gives the token so many further storage slots. Call it only once.
+    pub(crate) async fn fill(&self, slots: u64) -> anyhow::Result<()> {
+        let filler = self.consortium.account("the filler", &self.clients[0]).await?;
+        fill::run(&self.clients[0], &filler, self.token, slots).await?;
+        self.settle().await
+    }
+
+    /// Returns the processor time that all sealers have used.
+    pub(crate) fn cpu(&self) -> anyhow::Result<Duration> {
+        self.members.iter().map(Member::cpu).sum()
+    }
+
+    /// Waits until the sealers have emptied their pools and compacted their databases, so that one load does not pay for
+    /// the one before it.
+    pub(crate) async fn settle(&self) -> anyhow::Result<()> {
+        const INTERVAL: Duration = Duration::from_millis(500);
+        let began = Instant::now();
+        loop {
+            let before = self.cpu()?;
+            tokio::time::sleep(INTERVAL).await;
+            let is_idle = self.is_never_idle || self.cpu()? - before < INTERVAL / 5;
+            if is_idle && self.has_empty_pools().await? {
+                return Ok(());
+            }
+            ensure!(
+                began.elapsed() < Duration::from_secs(300),
+                "the sealers stay busy without a load"
+            );
+        }
+    }
+
+    async fn has_empty_pools(&self) -> anyhow::Result<bool> {
+        for client in &self.clients {
+            let status: serde_json::Value = client.call("txpool_status", serde_json::json!([])).await?;
+            if status["pending"] != "0x0" {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }
 
@@ -75,7 +131,8 @@ pub(crate) async fn prepare(rpc: &Rpc, edition: Edition, accounts: usize) -> any
     let chain_id = rpc.quantity("eth_chainId", serde_json::json!([])).await?;
     let owner = edition.account("the owner of the token", chain_id, LIMIT_AHEAD)?;
     let supply = U256::from(10).pow(U256::from(30));
-    let token = token::deploy(&owner, rpc, "BNCH", supply).await?;
+    let code = fill::with_entry_point(&token::creation(owner.address(), "BNCH", supply)?)?;
+    let token = token::deploy_code(&owner, rpc, code).await?;
     let named = |index| edition.account(&format!("sender {index}"), chain_id, LIMIT_AHEAD);
     let accounts = (0..accounts).map(named).collect::<anyhow::Result<Vec<_>>>()?;
     let mut last = None;

@@ -69,7 +69,7 @@ pub(crate) struct Load {
 /// Sends so many transfers a second, to all nodes in turn.
 pub(crate) async fn under_load(chain: &Chain, rate: u64, seconds: u64) -> anyhow::Result<Load> {
     let each = (rate * seconds).div_ceil(chain.accounts.len() as u64);
-    let signed = token::sign_all(&chain.accounts, 0, each, chain.token);
+    let signed = token::sign_all(&chain.accounts, each, chain.token);
     let per_tick = (rate as f64 * TICK.as_secs_f64()).round().max(1.0) as usize;
     let count = signed.len();
     let reader = chain.clients.last().context("a node")?.clone();

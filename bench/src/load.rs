@@ -62,8 +62,12 @@ pub(crate) fn bodies_as(
 }
 
 fn json_batch(batch: &[&Signed]) -> Vec<u8> {
-    let calls = batch.iter().map(|signed| ("eth_sendRawTransaction", [&signed.raw]));
-    jsonrpc::batch(calls).to_string().into_bytes()
+    const METHOD: &str = "eth_sendRawTransaction";
+    let request = match batch {
+        [signed] => jsonrpc::request(METHOD, [&signed.raw]),
+        _ => jsonrpc::batch(batch.iter().map(|signed| (METHOD, [&signed.raw]))),
+    };
+    request.to_string().into_bytes()
 }
 
 /// Counts the transactions in a chain's blocks as they come.
@@ -127,7 +131,7 @@ impl Counter {
     }
 }
 
-/// Senders at work, one for each node.
+/// Senders at work, one for each connection.
 #[derive(Debug)]
 pub(crate) struct Senders {
     stop: Arc<AtomicBool>,
@@ -136,13 +140,13 @@ pub(crate) struct Senders {
 }
 
 impl Senders {
-    /// Sends each queue to its node, as fast as blocks take them.
+    /// Sends each queue over a connection of its own, as fast as blocks take them. The queues go to the nodes in turn.
     pub(crate) fn start(queues: Vec<Vec<Body>>, nodes: &[Rpc], counter: &Counter) -> anyhow::Result<Self> {
         let stop = Arc::<AtomicBool>::default();
         let refused = Arc::<AtomicU64>::default();
         let sent = Arc::<AtomicU64>::default();
         let mut tasks = Vec::new();
-        for (queue, node) in queues.into_iter().zip(nodes) {
+        for (queue, node) in queues.into_iter().zip(nodes.iter().cycle()) {
             let sender = Sender {
                 url: node.url().to_owned(),
                 http: reqwest::Client::builder()

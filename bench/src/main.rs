@@ -2,6 +2,8 @@
 //!
 //! ```text
 //! throughput  ERC-20 transfers a second, and the processor time of each by stage
+//! compare     the same loads on this build and another one, in alternation
+//! sealers     a group of a hundred sealers
 //! latency     time to receipt at half that load        idle   of one transaction on an idle group
 //! memory      of an idle node, and an empty group      restart  of a node with 100,000 transactions
 //! editions    throughput in each edition, and the ratio
@@ -21,7 +23,9 @@
 mod attacks;
 mod chain;
 mod channel;
+mod compare;
 mod crypto;
+mod fill;
 mod gas;
 mod idle;
 mod latency;
@@ -32,10 +36,12 @@ mod peers;
 mod report;
 mod restart;
 mod scale;
+mod sealers;
 mod stores;
 mod throughput;
 mod token;
 mod wan;
+mod workload;
 
 use clap::{Parser, Subcommand};
 
@@ -59,6 +65,10 @@ struct Cli {
 enum Part {
     /// Transfers included a second under a load beyond what the group takes
     Throughput(throughput::Settings),
+    /// The same loads on this build and on another one, in alternation, and their ratios
+    Compare(compare::Settings),
+    /// Start and time to receipt of a group with many sealers
+    Sealers(sealers::Settings),
     /// Time to receipt at half the throughput
     Latency,
     /// Time to receipt of a single transaction on an idle group
@@ -87,7 +97,7 @@ enum Part {
     Scale(scale::Settings),
     /// One sealer of four on each database server beside RocksDB, and a takeover
     Stores(stores::Settings),
-    /// All of them but attacks, gas, parallel, scale, select, stores and wan
+    /// All of them but attacks, compare, gas, parallel, scale, sealers, select, stores and wan
     All,
 }
 
@@ -97,6 +107,8 @@ async fn main() -> anyhow::Result<()> {
     report::machine()?;
     match part {
         Part::Throughput(settings) => throughput::run_with(&options, settings).await.map(|_| ()),
+        Part::Compare(settings) => compare::run(&options, &settings).await,
+        Part::Sealers(settings) => sealers::run(&options, settings).await,
         Part::Latency => latency::run(&options, None).await,
         Part::Idle => idle::run(&options).await,
         Part::Memory => memory::run(&options).await,

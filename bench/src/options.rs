@@ -6,6 +6,7 @@ use althing_e2e::Edition;
 use clap::Args;
 
 use crate::load;
+use crate::token::Payees;
 
 /// Options common to all benchmarks.
 #[derive(Clone, Debug, Args)]
@@ -25,8 +26,14 @@ pub(crate) struct Options {
     /// Accounts that send, each in the order of its nonces
     #[arg(long, global = true, default_value_t = 200)]
     pub(crate) accounts: usize,
+    /// Storage slots that the token has before the load of throughput, editions and compare
+    #[arg(long, global = true, default_value_t = 5_000_000)]
+    pub(crate) slots: u64,
+    /// The receivers of the transfers in throughput and editions
+    #[arg(long, global = true, value_enum, default_value_t = Payees::New)]
+    pub(crate) payees: Payees,
     /// Transfers a second to sign for the throughput run; more than the group takes
-    #[arg(long, global = true, default_value_t = 6000)]
+    #[arg(long, global = true, default_value_t = 8000)]
     pub(crate) offered: u64,
     /// The throughput run calls DagTransfer in place of the token
     #[arg(long, global = true)]
@@ -60,13 +67,15 @@ impl Options {
             accounts,
             offered,
             runs,
+            slots,
             edition,
             ..
         } = self;
         let edition = edition.as_str().to_lowercase();
+        let payees = format!("{:?}", self.payees).to_lowercase();
         let contract = if self.dag_transfer { " --dag-transfer" } else { "" };
         format!(
-            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --offered {offered} --runs {runs}{contract}"
+            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --slots {slots} --payees {payees} --offered {offered} --runs {runs}{contract}"
         )
     }
 }

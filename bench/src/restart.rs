@@ -17,7 +17,7 @@ const PATIENCE: Duration = Duration::from_secs(600);
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let chain = Chain::start(options.edition, options.accounts).await?;
     let each = options.transactions.div_ceil(options.accounts as u64);
-    let signed = token::sign_all(&chain.accounts, 0, each, chain.token);
+    let signed = token::sign_all(&chain.accounts, each, chain.token);
     let wanted = signed.len() as u64;
     let queues = bodies(&signed, options.accounts, chain.clients.len(), options.batch);
     let counter = Counter::start(chain.clients.first().context("a node")?.clone()).await?;

@@ -130,7 +130,7 @@ async fn under_load(options: &Options, engine: Option<Engine>) -> anyhow::Result
             .as_ref()
             .map_or_else(|| node.disk_bytes(), |it| it.size(DATABASE))
     };
-    let signed = token::sign_all(&chain.accounts, 0, options.transfers_per_account(), chain.token);
+    let signed = token::sign_all(&chain.accounts, options.transfers_per_account(), chain.token);
     let queues = bodies(&signed, options.accounts, SEALERS, options.batch);
     let empty = bytes()?;
     // The other three are a quorum, so the group's throughput would hide a sealer that falls behind.

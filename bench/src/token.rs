@@ -5,15 +5,40 @@ use alloy_sol_types::SolCall;
 use althing_e2e::Account;
 use althing_e2e::token::transfer;
 use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
+use clap::ValueEnum;
 use rayon::prelude::*;
 
-/// Signs `each` transfers for every account, from the nonce it is at, on all cores. The result is in sending order:
+/// The receivers of a load's transfers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Payees {
+    /// Each transfer pays a new holder, so the state grows
+    New,
+    /// The senders pay each other, so the state stays as it is
+    Known,
+}
+
+/// Signs `each` transfers to new holders for every account, from nonce 0.
+pub(crate) fn sign_all(accounts: &[Account], each: u64, token: Address) -> Vec<Signed> {
+    sign_from(accounts, &vec![0; accounts.len()], each, token, Payees::New)
+}
+
+/// Signs `each` transfers for every account, from its number in `nonces`, on all cores. The result is in sending order:
 /// first every account's first, then every account's second.
-pub(crate) fn sign_all(accounts: &[Account], first_nonce: u64, each: u64, token: Address) -> Vec<Signed> {
+pub(crate) fn sign_from(
+    accounts: &[Account],
+    nonces: &[u64],
+    each: u64,
+    token: Address,
+    payees: Payees,
+) -> Vec<Signed> {
     let rounds = (0..each).into_par_iter().map(|round| {
         let one = |(index, account): (usize, &Account)| {
-            let to = accounts[(index + 1) % accounts.len()].address();
-            let (raw, hash) = transfer(account, first_nonce + round, token, to, 1);
+            let nonce = nonces[index] + round;
+            let to = match payees {
+                Payees::New => account.address().create(nonce),
+                Payees::Known => accounts[(index + 1) % accounts.len()].address(),
+            };
+            let (raw, hash) = transfer(account, nonce, token, to, 1);
             Signed { raw, hash }
         };
         accounts.iter().enumerate().map(one).collect::<Vec<_>>()
@@ -21,21 +46,21 @@ pub(crate) fn sign_all(accounts: &[Account], first_nonce: u64, each: u64, token:
     rounds.flatten().collect()
 }
 
-/// The same for DagTransfer, from nonce 0. Each account first funds its users, during the warm-up, and then they pay scattered others.
-pub(crate) fn sign_dag_transfers(accounts: &[Account], each: u64) -> Vec<Signed> {
+/// The same for DagTransfer. Each account first funds its users, during the warm-up, and then they pay scattered others.
+pub(crate) fn sign_dag_transfers(accounts: &[Account], nonces: &[u64], each: u64) -> Vec<Signed> {
     const USERS_OF_ACCOUNT: u64 = 25;
     const GAS: u64 = 120_000;
     let count = accounts.len() as u64;
     let one = |number: u64| {
         let round = number / count;
-        let account = &accounts[(number % count) as usize];
+        let index = (number % count) as usize;
         let user = |number: u64| (number % (USERS_OF_ACCOUNT * count)).to_string();
         let input = if round < USERS_OF_ACCOUNT {
             DagTransfer::userSaveCall::new((user(number), U256::from(u64::MAX))).abi_encode()
         } else {
             DagTransfer::userTransferCall::new((user(number), user(number * 7_919 + round), U256::ONE)).abi_encode()
         };
-        let (raw, hash) = account.sign(round, TxKind::Call(DAG_TRANSFER), input.into(), GAS);
+        let (raw, hash) = accounts[index].sign(nonces[index] + round, TxKind::Call(DAG_TRANSFER), input.into(), GAS);
         Signed { raw, hash }
     };
     (0..each * count).into_par_iter().map(one).collect()

@@ -23,24 +23,28 @@ pub struct Consortium {
     manifests: PathBuf,
     offset: u16,
     clock: Option<Clock>,
+    /// The folder with `althing` and `althing-node` of another build, if the consortium runs those.
+    programs: Option<PathBuf>,
 }
 
 impl Consortium {
     /// Starts what the manifests describe.
     pub async fn start(manifests: &Manifests) -> anyhow::Result<Self> {
-        let folder = tempfile::Builder::new().prefix("althing-").tempdir()?;
-        let described = folder.path().join("manifests");
-        manifests.write(&described)?;
-        Self::launch(folder, described, None).await
+        Self::start_with_programs(manifests, None).await
+    }
+
+    /// The same with `althing` and `althing-node` from the folder of another build, if one is given.
+    pub async fn start_with_programs(manifests: &Manifests, programs: Option<&Path>) -> anyhow::Result<Self> {
+        let mut consortium = Self::describe(manifests)?;
+        consortium.programs = programs.map(Path::to_owned);
+        consortium.launch().await
     }
 
     /// The same, with a clock that [`Consortium::set_ahead`] moves.
     pub async fn start_with_clock(manifests: &Manifests) -> anyhow::Result<Self> {
-        let folder = tempfile::Builder::new().prefix("althing-").tempdir()?;
-        let described = folder.path().join("manifests");
-        manifests.write(&described)?;
-        let clock = Clock::in_folder(folder.path())?;
-        Self::launch(folder, described, Some(clock)).await
+        let mut consortium = Self::describe(manifests)?;
+        consortium.clock = Some(Clock::in_folder(consortium.scratch())?);
+        consortium.launch().await
     }
 
     /// Puts the clock of all its processes so many days ahead.
@@ -53,23 +57,32 @@ impl Consortium {
 
     /// Starts the manifests of a folder.
     pub async fn start_folder(manifests: &Path) -> anyhow::Result<Self> {
-        Self::launch(
-            tempfile::Builder::new().prefix("althing-").tempdir()?,
-            manifests.to_owned(),
-            None,
-        )
-        .await
+        let mut consortium = Self::new(1)?;
+        manifests.clone_into(&mut consortium.manifests);
+        consortium.launch().await
     }
 
-    async fn launch(folder: TempDir, manifests: PathBuf, clock: Option<Clock>) -> anyhow::Result<Self> {
-        let consortium = Self {
+    /// Reserves a folder and ports for so many nodes, and starts nothing.
+    fn new(nodes: usize) -> anyhow::Result<Self> {
+        let folder = tempfile::Builder::new().prefix("althing-").tempdir()?;
+        Ok(Self {
+            manifests: folder.path().join("manifests"),
             folder,
-            manifests,
-            clock,
-            offset: ports::free_offset()?,
-        };
-        consortium.up().await?;
+            offset: ports::free_offset_for(nodes)?,
+            clock: None,
+            programs: None,
+        })
+    }
+
+    fn describe(manifests: &Manifests) -> anyhow::Result<Self> {
+        let consortium = Self::new(manifests.nodes)?;
+        manifests.write(&consortium.manifests)?;
         Ok(consortium)
+    }
+
+    async fn launch(self) -> anyhow::Result<Self> {
+        self.up().await?;
+        Ok(self)
     }
 
     /// The state directory.
@@ -89,8 +102,11 @@ impl Consortium {
 
     /// `althing` with this consortium's state.
     pub fn althing(&self) -> anyhow::Result<Command> {
-        let mut command = Command::new(binary("althing")?);
+        let mut command = Command::new(program(self.programs.as_deref())?);
         command.arg("--state").arg(self.state());
+        if let Some(programs) = &self.programs {
+            command.env("ALTHING_NODE_BINARY", programs.join("althing-node"));
+        }
         if let Some(clock) = &self.clock {
             clock.give_to(&mut command);
         }
@@ -235,16 +251,25 @@ impl Drop for Consortium {
             let folder = std::mem::replace(&mut self.folder, TempDir::new().unwrap_or_else(|e| panic!("{e}")));
             let kept = folder.keep();
             eprintln!("logs and state of the failed case: {}", kept.display());
-            stop_all(&kept.join("state"));
+            stop_with(self.programs.as_deref(), &kept.join("state"));
             return;
         }
-        stop_all(&self.state());
+        stop_with(self.programs.as_deref(), &self.state());
     }
 }
 
 /// Stops every node that was started with this state.
 pub(crate) fn stop_all(state: &Path) {
-    let Ok(program) = binary("althing") else { return };
+    stop_with(None, state);
+}
+
+/// Returns the program `althing` in the folder of another build, or else that of this build.
+fn program(programs: Option<&Path>) -> anyhow::Result<PathBuf> {
+    programs.map_or_else(|| binary("althing"), |folder| Ok(folder.join("althing")))
+}
+
+fn stop_with(programs: Option<&Path>, state: &Path) {
+    let Ok(program) = program(programs) else { return };
     let stopped = std::process::Command::new(program)
         .arg("--state")
         .arg(state)

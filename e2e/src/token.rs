@@ -24,7 +24,11 @@ const ARTIFACT: &str =
 
 /// Deploys the token, all of it belonging to the deployer, who has sent nothing yet.
 pub async fn deploy(owner: &Account, rpc: &Rpc, symbol: &str, supply: U256) -> anyhow::Result<Address> {
-    let code = creation(owner.address(), symbol, supply)?;
+    deploy_code(owner, rpc, creation(owner.address(), symbol, supply)?).await
+}
+
+/// Deploys a token from its creation code, as the first transaction of `owner`.
+pub async fn deploy_code(owner: &Account, rpc: &Rpc, code: Bytes) -> anyhow::Result<Address> {
     let (raw, hash) = owner.sign(0, TxKind::Create, code, DEPLOYMENT_GAS);
     rpc.send_raw(&raw).await?;
     let receipt = rpc.mined(hash, Duration::from_secs(30)).await?;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use alloy_primitives::{Address, B256, TxKind, U256, hex};
+use alloy_primitives::{Address, B256, TxKind, U256, hex, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
 use althing_crypto::StandardSuite;
 use althing_e2e::token::transferCall;
@@ -12,7 +12,7 @@ use althing_execution::memory::MemoryState;
 use althing_execution::{RandomIds, Rules, Workers, execute_block, execute_block_on, genesis_changes};
 use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use althing_ledger::{Ledger, RocksDb};
-use althing_types::{ChangeSet, Genesis, RecoveredTransaction};
+use althing_types::{Account, ChangeSet, Genesis, RecoveredTransaction};
 use anyhow::{Context, ensure};
 
 use super::{SENDER, address, context, genesis, processor_time, sealer, transaction};
@@ -24,6 +24,9 @@ const TRANSFERS: usize = 1_000;
 /// Blocks of each kind in one run.
 const REPEATS: usize = 20;
 const GAS: u64 = 5_000_000;
+/// A contract that hashes its memory 300 times, and then increments the word that its input names.
+const HEAVY_CODE: &[u8] = &hex!("61012c" "5b 60205f20 5f52 6001 9003 80 600357" "5f35 8054 600101 9055");
+const HEAVY: Address = Address::repeat_byte(0x4e);
 
 /// The address and input of a transfer between two numbered users.
 type Transfer = fn(usize, usize) -> (Address, Vec<u8>);
@@ -36,6 +39,10 @@ fn of_token(_from: usize, to: usize) -> (Address, Vec<u8>) {
 fn of_dag(from: usize, to: usize) -> (Address, Vec<u8>) {
     let call = DagTransfer::userTransferCall::new((from.to_string(), to.to_string(), U256::ONE));
     (DAG_TRANSFER, call.abi_encode())
+}
+
+fn of_heavy(_from: usize, to: usize) -> (Address, Vec<u8>) {
+    (HEAVY, to.to_be_bytes().into())
 }
 
 /// Runs the part.
@@ -52,12 +59,14 @@ pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
     let block = context(&genesis, 1);
     let used = RandomIds::default();
     let cancel = AtomicBool::new(false);
-    for (contract, transfer) in [("ERC-20", of_token as Transfer), ("DagTransfer", of_dag)] {
+    for (contract, transfer) in [
+        ("ERC-20", of_token as Transfer),
+        ("DagTransfer", of_dag),
+        ("heavy", of_heavy),
+    ] {
+        let is_heavy = contract == "heavy";
         // With conflicts, all pay the same user.
-        for (kind, payees, target) in [
-            ("no conflicts", TRANSFERS, "at least 1.6"),
-            ("all conflict", 1, "at least 0.9"),
-        ] {
+        for (kind, payees) in [("no conflicts", TRANSFERS), ("all conflict", 1)] {
             let one = |from| {
                 let (to, input) = transfer(from, TRANSFERS + from % payees);
                 let made = transaction(&genesis, 0, TxKind::Call(to), input, GAS)?;
@@ -67,26 +76,40 @@ pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
             let transactions = (0..TRANSFERS).map(one).collect::<anyhow::Result<Vec<_>>>()?;
             let expected = execute_block(&rules, &state, &used, &block, &transactions, &cancel)?;
             ensure!(
-                expected.changes.storage.len() == TRANSFERS + payees,
+                expected.changes.storage.len() == payees + if is_heavy { 0 } else { TRANSFERS },
                 "a transfer failed"
             );
+            // The wall-clock times and the processor times, each of serial and of parallel execution.
             let mut times = [vec![], vec![]];
-            for _ in 0..runs * REPEATS {
-                for (workers, times) in [None, Some(&workers)].into_iter().zip(&mut times) {
-                    let began = Instant::now();
-                    let (executed, _) =
+            let mut cpu = [vec![], vec![]];
+            for _ in 0..runs * if is_heavy { REPEATS / 4 } else { REPEATS } {
+                for (side, workers) in [None, Some(&workers)].into_iter().enumerate() {
+                    let began = (Instant::now(), processor_time());
+                    let (executed, report) =
                         execute_block_on(workers, &rules, &state, &used, &block, &transactions, &cancel)?;
-                    times.push(began.elapsed().as_secs_f64() * 1e6 / TRANSFERS as f64);
+                    let micros = |time: Duration| time.as_secs_f64() * 1e6 / TRANSFERS as f64;
+                    times[side].push(micros(began.0.elapsed()));
+                    cpu[side].push(micros(processor_time() - began.1 + report.elsewhere));
                     ensure!(executed == expected, "serial and parallel execution differ");
                 }
             }
-            let medians = report::median(&times[0]).zip(report::median(&times[1]));
-            let (serial, parallel) = medians.context("--runs must be at least 1")?;
-            let name = format!("{contract}, {kind}");
-            let both = format!("{serial:.1}, {parallel:.1} us");
-            report::figure("parallel", &format!("{name}: serial, parallel"), &both, "")?;
-            let ratio = format!("{:.2}", serial / parallel);
-            report::figure("parallel", &format!("{name}: times serial"), &ratio, target)?;
+            let medians = |[serial, parallel]: [Vec<f64>; 2]| {
+                let both = report::median(&serial).zip(report::median(&parallel));
+                both.context("--runs must be at least 1")
+            };
+            let figure = |what, value: String, target| {
+                report::figure("parallel", &format!("{contract}, {kind}: {what}"), &value, target)
+            };
+            let (speed_target, cpu_target) = if is_heavy && payees > 1 {
+                ("at least 1.7", "")
+            } else {
+                ("", "at most 1.05")
+            };
+            let (serial, parallel) = medians(times)?;
+            figure("serial, parallel", format!("{serial:.1}, {parallel:.1} us"), "")?;
+            figure("times serial speed", format!("{:.2}", serial / parallel), speed_target)?;
+            let (serial, parallel) = medians(cpu)?;
+            figure("times serial CPU", format!("{:.2}", parallel / serial), cpu_target)?;
         }
     }
     report::command("parallel", &format!("--runs {runs}"))
@@ -103,6 +126,13 @@ fn funded(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeSet> {
     let calls = (0..).zip([(TxKind::Create, creation)].into_iter().chain(shares));
     let calls = calls.map(|(nonce, (to, input))| transaction(genesis, nonce, to, input, GAS));
     let mut changes = genesis_changes(genesis, B256::ZERO);
+    let heavy = Account {
+        nonce: 1,
+        balance: U256::ZERO,
+        code_hash: keccak256(HEAVY_CODE),
+    };
+    changes.accounts.insert(HEAVY, Some(heavy));
+    changes.code.insert(heavy.code_hash, HEAVY_CODE.into());
     let used = RandomIds::default();
     let cancel = AtomicBool::new(false);
     for block in calls.collect::<anyhow::Result<Vec<_>>>()?.chunks(TRANSFERS) {

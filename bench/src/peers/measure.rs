@@ -23,7 +23,7 @@ pub(super) async fn run(options: &Options, peer: &Peer, title: &str) -> anyhow::
     let clients = &peer.clients;
     let reader = clients.first().context("a node")?;
     let (token, accounts) = chain::prepare(reader, althing_e2e::Edition::Standard, options.accounts).await?;
-    let signed = token::sign_all(&accounts, 0, options.transfers_per_account(), token);
+    let signed = token::sign_all(&accounts, options.transfers_per_account(), token);
     let queues = bodies(&signed, options.accounts, clients.len(), options.batch);
     drop(signed);
     let counter = Counter::start(reader.clone()).await?;

@@ -122,7 +122,7 @@ async fn measure(
     // Every node executes every transfer on the same cores, so a larger group takes fewer.
     let offered = options.offered * SEALERS as u64 / sealers as u64;
     let count = offered * (WARM_UP + duration).as_secs() + UNDER_WAY_MAX;
-    let signed = token::sign_all(&chain.accounts, 0, count.div_ceil(options.accounts as u64), chain.token);
+    let signed = token::sign_all(&chain.accounts, count.div_ceil(options.accounts as u64), chain.token);
     let transfer_bytes = signed.iter().map(|one| one.raw.len() / 2 - 1).sum::<usize>() as f64 / signed.len() as f64;
     let queues = bodies(&signed, options.accounts, sealers, options.batch);
     drop(signed);
