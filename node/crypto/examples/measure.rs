@@ -12,6 +12,7 @@ use std::hint::black_box;
 use std::time::Instant;
 
 use alloy_primitives::B256;
+use althing_crypto::{HintedSignature, Suite};
 
 use support::{editions, pkcs8};
 
@@ -29,6 +30,30 @@ fn median<T>(calls: u32, mut call: impl FnMut() -> T) -> f64 {
         .collect();
     samples.sort_by(f64::total_cmp);
     samples[SAMPLES / 2]
+}
+
+/// The shortest time for one signature in a batch, in microseconds.
+fn in_a_batch(suite: &dyn Suite, count: u32, senders: u32) -> f64 {
+    let hash = |number: u32| suite.hash_fn()(&number.to_be_bytes());
+    let sign = |number| {
+        let digest = hash(number);
+        let signature = suite.account_key_of(&hash(number % senders).0).unwrap().sign(&digest);
+        let (_, hint) = suite.recover_account_with_hint(&digest, &signature).unwrap();
+        (digest, signature, hint)
+    };
+    let signed: Vec<_> = (0..count).map(sign).collect();
+    let hinted = signed.iter().map(|(digest, signature, hint)| HintedSignature {
+        digest: *digest,
+        signature: *signature,
+        hint,
+    });
+    let batch: Vec<_> = hinted.collect();
+    let times = (0..20).map(|seed| {
+        let start = Instant::now();
+        suite.recover_accounts(&batch, &hash(seed)).unwrap();
+        start.elapsed()
+    });
+    times.min().unwrap().as_secs_f64() * 1e6 / f64::from(count)
 }
 
 fn main() {
@@ -53,6 +78,10 @@ fn main() {
         row("account signs", median(1, || account.sign(&digest)));
         let recover = || suite.recover_account(&digest, &signature);
         row("account recovered", median(1, recover));
+        for (count, senders) in [(8, 8), (64, 64), (128, 128), (512, 512), (512, 50), (1024, 200)] {
+            let figure = in_a_batch(suite, count, senders);
+            row(&format!("in a batch of {count}, {senders} senders"), figure);
+        }
         row("root of 1000 transactions", median(1, || suite.ordered_root(&block)));
     }
     let ethereum = || alloy_trie::root::ordered_trie_root_with_encoder(&block, |item, out| out.extend_from_slice(item));

@@ -18,11 +18,14 @@
 //!
 //! - `suite`, `key` and `signature` define the interface.
 //! - `standard` and `sm` implement the editions, with the constants in `curve`.
+//! - `batch` verifies many account signatures at once, on the curves in `arithmetic`.
 //! - `key_file` parses private keys in PEM, and `certificate` verifies X.509 signatures.
 //! - `aead` encrypts data at rest.
 //! - `trie` computes the Merkle root of a list.
 
 mod aead;
+mod arithmetic;
+mod batch;
 pub mod certificate;
 mod curve;
 mod key;
@@ -34,6 +37,7 @@ mod suite;
 mod trie;
 
 pub use aead::Aead;
+pub use batch::HintedSignature;
 pub use certificate::{CertifiedKey, Curve, SM2_ID, VerifyError, is_signature_in_der, verify_signed};
 pub use key::{AccountKey, KeyError, NodeKey};
 pub use signature::{AccountSignature, SignatureError, Signer};

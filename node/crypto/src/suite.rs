@@ -3,10 +3,10 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use alloy_primitives::{Address, B256};
+use alloy_primitives::{Address, B256, Bytes};
 use zeroize::Zeroizing;
 
-use crate::{AccountKey, AccountSignature, Aead, KeyError, NodeKey, SignatureError, trie};
+use crate::{AccountKey, AccountSignature, Aead, HintedSignature, KeyError, NodeKey, SignatureError, trie};
 
 /// The hash function for transactions, blocks, receipts and state: Keccak-256 or SM3, depending on the cryptographic
 /// edition (standard or SM).
@@ -32,6 +32,27 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// Fails if the signature is invalid, or is in the format of the other cryptographic edition (standard or SM).
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError>;
+
+    /// Recovers the signer like [`Suite::recover_account`], and also returns a *hint* with which another node can verify
+    /// the signature in a batch. A signature has only one hint. It is empty if the signature must be verified alone.
+    ///
+    /// # Errors
+    ///
+    /// Fails in the same cases as [`Suite::recover_account`].
+    fn recover_account_with_hint(
+        &self,
+        digest: &B256,
+        signature: &AccountSignature,
+    ) -> Result<(Address, Bytes), SignatureError>;
+
+    /// Returns the signers of all signatures in `batch`, in order. They are those that [`Suite::recover_account`] finds.
+    ///
+    /// Returns `None` if any signature is invalid or any hint is false, without saying which. `seed` must be a fresh
+    /// random number that stays secret; whoever can predict it can get a false signature accepted.
+    fn recover_accounts(&self, batch: &[HintedSignature<'_>], seed: &B256) -> Option<Vec<Address>>;
+
+    /// Returns the number of signatures from which [`Suite::recover_accounts`] is faster than verifying each alone.
+    fn batch_min(&self) -> usize;
 
     /// Verifies that `account` signed `digest`.
     ///

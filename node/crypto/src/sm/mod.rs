@@ -1,22 +1,23 @@
 //! The SM edition, which uses the Chinese national algorithms: SM3 for hashes, SM2 for account and node signatures, and
 //! SM4 for encryption.
 
-mod field;
 mod key;
-mod point;
 mod verify;
 
 use std::sync::Arc;
 
-use alloy_primitives::{Address, B256};
+use alloy_primitives::{Address, B256, Bytes};
 use sm3::{Digest, Sm3};
 use zeroize::Zeroizing;
 
 use self::key::Sm2Key;
 use crate::aead::{Aead, Sm4Gcm};
+use crate::batch::all_hold;
 use crate::curve::{CurveParameters, SM2_NAME, SM2_ORDER, SM2_PRIME, uncompressed};
 use crate::signature::PUBLIC_KEY;
-use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Signer, Suite, key_file};
+use crate::{
+    AccountKey, AccountSignature, HashFn, HintedSignature, KeyError, NodeKey, SignatureError, Signer, Suite, key_file,
+};
 
 /// The default signer identifier that SM2 hashes into every signature (GM/T 0009), as FISCO uses it.
 const IDENTITY: &str = "1234567812345678";
@@ -47,6 +48,13 @@ fn address(public_key: &[u8; 64]) -> Address {
     Address::from_word(hash(public_key))
 }
 
+fn public_key_of(signature: &AccountSignature) -> Result<&[u8; 64], SignatureError> {
+    match &signature.signer {
+        Signer::PublicKey(public_key) => Ok(public_key),
+        Signer::OddY(_) => Err(SignatureError::Form { accepted: PUBLIC_KEY }),
+    }
+}
+
 impl Suite for SmSuite {
     fn hash_fn(&self) -> HashFn {
         hash
@@ -57,11 +65,37 @@ impl Suite for SmSuite {
     }
 
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError> {
-        let Signer::PublicKey(public_key) = &signature.signer else {
-            return Err(SignatureError::Form { accepted: PUBLIC_KEY });
-        };
-        verify::verify(public_key, digest, &signature.compact())?;
-        Ok(address(public_key))
+        self.recover_account_with_hint(digest, signature)
+            .map(|(address, _)| address)
+    }
+
+    fn recover_account_with_hint(
+        &self,
+        digest: &B256,
+        signature: &AccountSignature,
+    ) -> Result<(Address, Bytes), SignatureError> {
+        let public_key = public_key_of(signature)?;
+        let hint = verify::verify(public_key, digest, &signature.compact())?;
+        Ok((address(public_key), hint.map(Bytes::from).unwrap_or_default()))
+    }
+
+    fn recover_accounts(&self, batch: &[HintedSignature<'_>], seed: &B256) -> Option<Vec<Address>> {
+        let mut equations = Vec::with_capacity(batch.len());
+        for HintedSignature {
+            digest,
+            signature,
+            hint,
+        } in batch
+        {
+            let public_key = public_key_of(signature).ok()?;
+            equations.push(verify::equation(public_key, digest, &signature.compact(), hint)?);
+        }
+        let signers = equations.iter().map(|equation| address(equation.public_key));
+        all_hold(&equations, seed).then(|| signers.collect())
+    }
+
+    fn batch_min(&self) -> usize {
+        8
     }
 
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
@@ -74,7 +108,7 @@ impl Suite for SmSuite {
     }
 
     fn verify_node(&self, public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
-        verify::verify(public_key, digest, signature)
+        verify::verify(public_key, digest, signature).map(drop)
     }
 
     fn node_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {

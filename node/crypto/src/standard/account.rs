@@ -1,12 +1,15 @@
 //! Ethereum accounts: ECDSA on secp256k1, where the signer's address is recovered from the signature.
 
-use alloy_primitives::{Address, B256, U256, uint};
+use alloy_primitives::{Address, B256, Bytes, U256, uint};
+use ark_ff::batch_inversion;
 use secp256k1::ecdsa::{RecoverableSignature, RecoveryId};
 use secp256k1::{Message, PublicKey, SecretKey};
 
+use crate::arithmetic::{Curve256, Field256, Secp256k1};
+use crate::batch::{Equation, all_hold};
 use crate::curve::{CurveParameters, SECP256K1_NAME, SECP256K1_ORDER, SECP256K1_PRIME, coordinates, uncompressed};
 use crate::signature::PARITY;
-use crate::{AccountKey, AccountSignature, SignatureError, Signer};
+use crate::{AccountKey, AccountSignature, HintedSignature, SignatureError, Signer};
 
 /// The parameters of secp256k1, the curve of account keys in the standard cryptographic edition.
 pub(crate) const SECP256K1: CurveParameters = CurveParameters {
@@ -22,10 +25,67 @@ pub(super) const HALF_ORDER: U256 = uint!(0x7fffffffffffffffffffffffffffffff5d57
 
 /// Recovers the address of the account that signed `digest`. Fails if the signature is malformed or malleable.
 pub(super) fn recover(digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError> {
-    let id = match signature.signer {
-        Signer::OddY(false) => RecoveryId::Zero,
-        Signer::OddY(true) => RecoveryId::One,
-        Signer::PublicKey(_) => return Err(SignatureError::Form { accepted: PARITY }),
+    recover_key(digest, signature).map(|key| address(&key))
+}
+
+/// Recovers the signer's address, and returns it with the hint for [`recover_all`]: the y coordinate of the point R,
+/// followed by the X and Y of the public key.
+pub(super) fn recover_with_hint(
+    digest: &B256,
+    signature: &AccountSignature,
+) -> Result<(Address, Bytes), SignatureError> {
+    let key = recover_key(digest, signature)?;
+    // In SEC 1, the byte 2 or 3 before an x coordinate selects the point with the even or the odd y.
+    let compressed = [
+        &[2 + u8::from(check_form(signature)?)][..],
+        &signature.r.to_be_bytes::<32>(),
+    ]
+    .concat();
+    let point = PublicKey::from_slice(&compressed).map_err(|_| SignatureError::Mismatch)?;
+    let hint = [
+        &point.serialize_uncompressed()[33..],
+        &key.serialize_uncompressed()[1..],
+    ]
+    .concat();
+    Ok((address(&key), hint.into()))
+}
+
+/// Returns the signers of a batch, or `None` if any signature or hint is false.
+///
+/// With the digest z, ECDSA requires R = (z/s)·G + (r/s)·Q. Only one public key Q satisfies that for a given R.
+pub(super) fn recover_all(batch: &[HintedSignature<'_>], seed: &B256) -> Option<Vec<Address>> {
+    let mut inverses: Vec<_> = batch.iter().map(|it| Field256::reduced(it.signature.s)).collect();
+    batch_inversion(&mut inverses);
+    let mut equations = Vec::with_capacity(batch.len());
+    for (signed, inverse) in batch.iter().zip(inverses) {
+        equations.push(equation(signed, inverse)?);
+    }
+    let signers = equations.iter().map(|it| Address::from_raw_public_key(it.public_key));
+    all_hold(&equations, seed).then(|| signers.collect())
+}
+
+type Scalar = <Secp256k1 as ark_ec::CurveConfig>::ScalarField;
+
+fn equation<'a>(signed: &HintedSignature<'a>, inverse_of_s: Scalar) -> Option<Equation<'a, Secp256k1>> {
+    let is_odd = check_form(&signed.signature).ok()?;
+    let (y, public_key) = signed.hint.split_first_chunk::<32>()?;
+    let y = U256::from_be_bytes(*y);
+    // The point with the other y satisfies the equation too, with another key. A forwarder could name that sender.
+    if y.bit(0) != is_odd {
+        return None;
+    }
+    Some(Equation {
+        point: Secp256k1::point(signed.signature.r, y)?,
+        of_base: Scalar::reduced(signed.digest.into()) * inverse_of_s,
+        of_key: Scalar::reduced(signed.signature.r) * inverse_of_s,
+        public_key: public_key.try_into().ok()?,
+    })
+}
+
+/// Checks the form and the ranges of a signature, and returns whether the y coordinate of its point R is odd.
+fn check_form(signature: &AccountSignature) -> Result<bool, SignatureError> {
+    let Signer::OddY(is_odd) = signature.signer else {
+        return Err(SignatureError::Form { accepted: PARITY });
     };
     if !SECP256K1.has_scalar(&signature.r) || !SECP256K1.has_scalar(&signature.s) {
         return Err(SignatureError::OutOfRange);
@@ -33,9 +93,17 @@ pub(super) fn recover(digest: &B256, signature: &AccountSignature) -> Result<Add
     if signature.s > HALF_ORDER {
         return Err(SignatureError::Malleable);
     }
+    Ok(is_odd)
+}
+
+fn recover_key(digest: &B256, signature: &AccountSignature) -> Result<PublicKey, SignatureError> {
+    let id = if check_form(signature)? {
+        RecoveryId::One
+    } else {
+        RecoveryId::Zero
+    };
     RecoverableSignature::from_compact(&signature.compact(), id)
         .and_then(|recoverable| recoverable.recover_ecdsa(Message::from_digest(digest.0)))
-        .map(|key| address(&key))
         .map_err(|_| SignatureError::Mismatch)
 }
 

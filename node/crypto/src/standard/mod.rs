@@ -5,11 +5,13 @@ mod node;
 
 use std::sync::Arc;
 
-use alloy_primitives::{Address, B256, keccak256};
+use alloy_primitives::{Address, B256, Bytes, keccak256};
 use zeroize::Zeroizing;
 
 use crate::aead::{Aead, Aes256Gcm};
-use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Suite, key_file};
+use crate::{
+    AccountKey, AccountSignature, HashFn, HintedSignature, KeyError, NodeKey, SignatureError, Suite, key_file,
+};
 
 use account::SECP256K1;
 use node::P256;
@@ -34,6 +36,22 @@ impl Suite for StandardSuite {
 
     fn recover_account(&self, digest: &B256, signature: &AccountSignature) -> Result<Address, SignatureError> {
         account::recover(digest, signature)
+    }
+
+    fn recover_account_with_hint(
+        &self,
+        digest: &B256,
+        signature: &AccountSignature,
+    ) -> Result<(Address, Bytes), SignatureError> {
+        account::recover_with_hint(digest, signature)
+    }
+
+    fn recover_accounts(&self, batch: &[HintedSignature<'_>], seed: &B256) -> Option<Vec<Address>> {
+        account::recover_all(batch, seed)
+    }
+
+    fn batch_min(&self) -> usize {
+        128
     }
 
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {

@@ -4,11 +4,11 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 
 use althing_crypto::{
-    AccountKey, AccountSignature, Aead, HashFn, KeyError, NodeKey, SignatureError, Signer, SmSuite, StandardSuite,
-    Suite,
+    AccountKey, AccountSignature, Aead, HashFn, HintedSignature, KeyError, NodeKey, SignatureError, Signer, SmSuite,
+    StandardSuite, Suite,
 };
 use althing_types::genesis::Cryptography;
-use althing_types::{Address, B256, U256};
+use althing_types::{Address, B256, Bytes, U256};
 use zeroize::Zeroizing;
 
 /// The greatest number of node keys in a run.
@@ -123,6 +123,29 @@ impl Suite for FastSuite {
         let account = Address::from_word(signature.r.into());
         let is_valid = account_signature(account, digest) == *signature;
         is_valid.then_some(account).ok_or(SignatureError::Mismatch)
+    }
+
+    /// The hint is the signer's address.
+    fn recover_account_with_hint(
+        &self,
+        digest: &B256,
+        signature: &AccountSignature,
+    ) -> Result<(Address, Bytes), SignatureError> {
+        let account = self.recover_account(digest, signature)?;
+        Ok((account, account.to_vec().into()))
+    }
+
+    fn recover_accounts(&self, batch: &[HintedSignature<'_>], _: &B256) -> Option<Vec<Address>> {
+        let signer = |signed: &HintedSignature<'_>| {
+            let account = self.recover_account(&signed.digest, &signed.signature).ok()?;
+            (account.as_slice() == signed.hint).then_some(account)
+        };
+        batch.iter().map(signer).collect()
+    }
+
+    /// Simulated clients send few transactions at a time.
+    fn batch_min(&self) -> usize {
+        1
     }
 
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
