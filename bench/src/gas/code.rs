@@ -1,6 +1,11 @@
 //! Programs that do one thing until their gas is gone.
 
-use alloy_primitives::{Bytes, hex};
+use alloy_primitives::{Bytes, U256, hex, uint};
+
+/// The name of the case whose contract has most of the ledger's words, in slots as scattered as those of a mapping.
+pub(super) const SCATTERED: &str = "SLOAD of scattered words";
+/// The odd factor by which that case turns a number into a slot. It is 2²⁵⁶ divided by the golden ratio.
+pub(super) const SCATTER: U256 = uint!(0x9e3779b97f4a7c15f39cc0605cedc8341082276bf3a27251f86c6a11d0c18e95_U256);
 
 /// One operation.
 pub(super) struct Case {
@@ -201,6 +206,11 @@ pub(super) fn cases() -> Vec<Case> {
         counting("EXTCODEHASH of new accounts", &hex!("803f50")),
         counting("CALL of new accounts", &hex!("5f5f5f5f5f855af150")),
         counting("SLOAD of new words", &hex!("805450")).reading(),
+        // DUP1, PUSH32, MUL, SLOAD, POP
+        counting(
+            SCATTERED,
+            &[&hex!("807f")[..], &SCATTER.to_be_bytes::<32>(), &hex!("025450")].concat(),
+        ),
         counting("SLOAD of empty words", &hex!("80195450")),
         counting("SSTORE of new words", &hex!("808055")),
         counting("SSTORE over words", &hex!("5a8155")).reading(),

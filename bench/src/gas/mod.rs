@@ -29,14 +29,12 @@ use clap::Args;
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::report;
-use code::Case;
+use code::{Case, SCATTER, SCATTERED};
 
 /// Time allowed for one block: a quarter of a three-second round.
 const BUDGET: Duration = Duration::from_millis(750);
 /// When a case is given up.
 const GIVEN_UP: Duration = Duration::from_secs(10);
-/// Words that the ledger has before.
-const WORDS: u64 = 1_000_000;
 /// The gas of the run that compares a case's gas with its work.
 const TRIAL_GAS: u64 = 500_000;
 const SENDER: Address = Address::repeat_byte(0xac);
@@ -50,6 +48,9 @@ pub(crate) struct Settings {
     /// The kind of the group's state, storage or mpt [default: both]
     #[arg(long)]
     state: Option<String>,
+    /// The number of words that the ledger has before; ten million take about 8 GiB of memory
+    #[arg(long, default_value_t = 1_000_000)]
+    words: u64,
 }
 
 /// Runs the part.
@@ -80,7 +81,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
     let mut over = 0;
     for state in states {
         let folder = tempfile::tempdir()?;
-        let fixture = Fixture::new(folder.path(), state, &cases)?;
+        let fixture = Fixture::new(folder.path(), state, &cases, settings.words)?;
         // Building the ledger frees some 400 MiB. The allocator would return them later, within the time of whichever case runs then.
         mimalloc::collect(true);
         for (number, case) in cases.iter().enumerate() {
@@ -157,6 +158,7 @@ fn context(genesis: &Genesis, number: u64) -> BlockContext {
         gas: genesis.gas_limit,
         timeout_ms: 3000,
         heartbeat_ms: 0,
+        snapshot_interval: 10_000,
     };
     BlockContext {
         number,
@@ -220,7 +222,7 @@ fn state_with_rights(genesis: &Genesis, rules: &Rules, cases: &[Case]) -> anyhow
 
 impl Fixture {
     /// A ledger whose block 0 has the code of every case, and many words in the storage of each that reads them.
-    fn new(folder: &std::path::Path, state: &str, cases: &[Case]) -> anyhow::Result<Self> {
+    fn new(folder: &std::path::Path, state: &str, cases: &[Case], words: u64) -> anyhow::Result<Self> {
         let suite: Arc<dyn Suite> = Arc::new(StandardSuite);
         let sealer = sealer()?;
         let genesis = genesis(state)?;
@@ -237,15 +239,27 @@ impl Fixture {
             changes.accounts.insert(address(number), Some(account));
             changes.code.insert(code_hash, case.code.clone());
         }
-        let words = (0..WORDS).map(|word| ((address(0), U256::from(word)), U256::from(word + 1)));
-        changes.storage.extend(words);
+        let large = address(cases.iter().position(|case| case.name == SCATTERED).unwrap_or(0));
+        let scattered = |word: u64| ((large, U256::from(word).wrapping_mul(SCATTER)), U256::from(word + 1));
+        changes.storage.extend((0..words).map(scattered));
         for number in (0..cases.len()).filter(|number| cases[*number].reads_words) {
             let words = (1..200_000_u64).map(|word| ((address(number), U256::from(word)), U256::from(word)));
             changes.storage.extend(words);
         }
-        let opened = Ledger::open_or_create(folder, &genesis, &changes, sealer, suite, &RocksDb::default())?;
+        let open = || {
+            Ledger::open_or_create(
+                folder,
+                &genesis,
+                &changes,
+                sealer,
+                Arc::clone(&suite),
+                &RocksDb::default(),
+            )
+        };
+        // After a second opening, the words are in files and not in a write buffer.
+        drop(open()?);
         Ok(Self {
-            ledger: opened.ledger,
+            ledger: open()?.ledger,
             rules,
         })
     }

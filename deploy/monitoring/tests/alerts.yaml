@@ -151,6 +151,22 @@ tests:
               summary: "Node trade/node-0 holds proof that a sealer of group 1 signed conflicting messages"
               description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerequivocated"
 
+  - name: a state that takes long to hash
+    interval: 1m
+    input_series:
+      - series: althing_state_hash_load{namespace="trade", node="node-0", group="1"}
+        values: 0.6x70
+      - series: althing_state_hash_load{namespace="trade", node="node-1", group="1"}
+        values: 0.4x70
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: AlthingStateHashSlow
+        exp_alerts:
+          - exp_labels: {namespace: trade, node: node-0, group: "1", severity: warning}
+            exp_annotations:
+              summary: "Node trade/node-0 needs 60% of its time to hash the state of group 1"
+              description: "Above 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/operations/alerts.md#althingstatehashslow"
+
   - name: a volume that fills, and one that is full
     interval: 1m
     input_series:

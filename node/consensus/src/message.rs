@@ -37,7 +37,7 @@ pub enum BlockRole {
 
 /// A peer's consensus message that has been parsed, but whose block is not decoded and whose signatures are not
 /// verified yet.
-pub trait Unverified {
+pub trait Unverified: Any {
     /// Returns the claimed author, which is the only peer that may send this message, or `None` for a certificate that
     /// any member may relay. The host must compare it with the actual sender, because not every message is signed.
     fn signer(&self) -> Option<NodeId>;

@@ -52,6 +52,12 @@ pub trait Protocol: Debug + Sync {
 pub trait Consensus: Debug + Send {
     fn step(&mut self, now: Now, input: Input) -> Vec<Output>;
 
+    /// Returns whether a message could change nothing even if it is valid, such as a vote beyond the quorum. The host
+    /// then drops it without verifying its signature.
+    fn is_redundant(&self, _message: &dyn Unverified) -> bool {
+        false
+    }
+
     /// Returns a summary of the current state, for RPC, metrics and readiness checks.
     fn status(&self) -> ConsensusStatus;
 }

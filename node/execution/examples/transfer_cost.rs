@@ -74,6 +74,7 @@ fn main() {
         gas: 300_000_000,
         timeout_ms: 3_000,
         heartbeat_ms: 0,
+        snapshot_interval: 10_000,
     };
     let context = BlockContext {
         number: 1,

@@ -21,6 +21,8 @@ pub struct BlockLimits {
     /// The interval between empty blocks in an idle group, in milliseconds, or 0 if there are none. It is not a limit,
     /// but contracts can read it.
     pub heartbeat_ms: u64,
+    /// The number of blocks between two state snapshots, which contracts can read too.
+    pub snapshot_interval: u64,
 }
 
 /// Work (metered execution time) limits are derived from the consensus timeout, but from no less than this many
@@ -38,6 +40,7 @@ impl BlockLimits {
             gas: config.gas,
             timeout_ms: config.timeout_ms,
             heartbeat_ms: config.heartbeat_ms,
+            snapshot_interval: config.snapshot_interval,
         }
     }
 
@@ -143,6 +146,7 @@ impl BlockContext {
             gas: self.limits.gas,
             timeout_ms: self.limits.timeout_ms,
             heartbeat_ms: self.limits.heartbeat_ms,
+            snapshot_interval: self.limits.snapshot_interval,
             protocol_version,
         }
     }
@@ -179,6 +183,7 @@ mod tests {
             gas: 1,
             timeout_ms: 3_000,
             heartbeat_ms: 0,
+            snapshot_interval: 10_000,
         };
         let block = BlockContext {
             number: 1,

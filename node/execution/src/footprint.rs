@@ -85,6 +85,11 @@ impl Footprint {
         self.frames = self.frames.max(self.buffers.len());
     }
 
+    /// Returns the entries of the journal that [`settle`] has not seen yet.
+    pub(crate) fn unsettled<'j>(&self, journal: &'j [JournalEntry]) -> &'j [JournalEntry] {
+        journal.get(self.entries..).unwrap_or_default()
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         let buffers = self.buffers.last().copied().unwrap_or_default();
         self.held
@@ -100,7 +105,7 @@ impl Footprint {
 pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     let count = &mut host.chain.footprint;
     let journal = &host.journaled_state.inner;
-    for entry in journal.journal.get(count.entries..).unwrap_or_default() {
+    for entry in count.unsettled(&journal.journal) {
         count.hold(entry_bytes(entry, &journal.warm_addresses));
     }
     for event in journal.logs.get(count.events..).unwrap_or_default() {

@@ -20,7 +20,7 @@ use crate::evm_hash::{code_hash, create_address, create2_address};
 use crate::footprint::{HOLDING_WORK, settle};
 use crate::host::{Host, check_code};
 use crate::recorder::StepObserver;
-use crate::{prices, rights, system, transfers};
+use crate::{disk_reads, prices, rights, system, transfers};
 
 /// Runs a transaction's top-level call frame and all nested frames, and returns the top-level result.
 pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
@@ -146,7 +146,7 @@ fn interpret<'a>(
         let work = before.saturating_sub(interpreter.gas.remaining());
         let work = work.wrapping_add(surcharge.into());
         match step {
-            Ok(()) if host.chain.meter.count(work) && (work < HOLDING_WORK || settle(host)) => {}
+            Ok(()) if host.chain.meter.count(work) && (work < HOLDING_WORK || account_for_journal(host)) => {}
             Ok(()) => break (InstructionResult::OutOfGas, 0),
             Err(end) => break (end, work),
         }
@@ -162,7 +162,15 @@ fn interpret<'a>(
         _ => 0,
     };
     host.chain.meter.count(last_work.saturating_sub(handed_on));
+    account_for_journal(host);
     action
+}
+
+/// Counts the work and the memory of an instruction's journal entries, and returns whether the transaction may continue.
+#[inline(never)]
+fn account_for_journal(host: &mut Host<'_>) -> bool {
+    let has_work_left = disk_reads::count(host);
+    settle(host) && has_work_left
 }
 
 /// Counts the work (metered execution time) and memory for the code that a constructor returns, if that code will be

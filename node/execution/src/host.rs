@@ -9,6 +9,7 @@ use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
 use revm::interpreter::InstructionResult;
 
 use crate::denial::DenialReason;
+use crate::disk_reads::DiskReads;
 use crate::footprint::Footprint;
 use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX};
 use crate::receipt::status;
@@ -65,6 +66,7 @@ pub(crate) struct HostContext<'a> {
     /// write.
     pub(crate) state: StateKind,
     pub(crate) meter: Meter,
+    pub(crate) disk_reads: DiskReads,
     pub(crate) footprint: Footprint,
     /// The memory use with which the next execution starts. It is empty except between the calls of a simulation.
     pub(crate) carried: Footprint,
@@ -111,6 +113,7 @@ impl<'a> HostContext<'a> {
             has_write_rules: false,
             state,
             meter: Meter::default(),
+            disk_reads: DiskReads::default(),
             footprint: Footprint::default(),
             carried: Footprint::default(),
             traces_transfers: false,
@@ -132,6 +135,7 @@ impl<'a> HostContext<'a> {
         self.revert_status = status::REVERT;
         self.handles = Handles::default();
         self.meter = Meter::new(work);
+        self.disk_reads = DiskReads::default();
         self.footprint = std::mem::take(&mut self.carried);
         self.code_bytes_max = code_bytes + CODE_BYTES_OF_ONE;
         self.slots = SlotCache::default();

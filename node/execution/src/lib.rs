@@ -42,6 +42,7 @@ mod call;
 mod context;
 mod delegation;
 mod denial;
+mod disk_reads;
 mod evm;
 mod evm_hash;
 mod footprint;
@@ -88,7 +89,7 @@ pub use recorder::{TraceTooLong, Tracer, TracerError};
 pub use replay::trace_block;
 pub use revert::decode_revert_reason;
 pub use rights::SendPermission;
-pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
+pub use sender::{SenderError, fisco_signature, is_replay_protected, recover, signed_digest};
 pub use stubs::Stubbed;
 pub use system::{
     CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,

@@ -34,6 +34,11 @@ pub(crate) const SURCHARGES: [u8; 256] = {
     }
     all
 };
+/// The additional work (metered execution time) of a read that may have to load and unpack a block of the disk, which
+/// takes about 50 µs in a state of ten million slots. Ethereum's gas pays only for a read from a cache or a Bloom filter.
+pub(crate) const DISK_READ_WORK: u64 = 5_900;
+/// The number of consecutive slots that count as one read from the disk, because they are stored together.
+pub(crate) const SLOTS_OF_DISK_READ: u64 = 32;
 /// The work (metered execution time) per 32 bytes that are hashed or passed to a system contract. It is based on SM3,
 /// the slowest hash.
 pub(crate) const WORD_WORK: u64 = 64;

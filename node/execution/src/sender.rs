@@ -1,4 +1,4 @@
-//! Recovers a transaction's sender from its signature. This costs twelve times as much as executing a token transfer,
+//! Recovers a transaction's sender from its signature. This costs more than executing a token transfer,
 //! so each node does it once, outside the consensus path.
 
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use alloy_consensus::Transaction as _;
 use althing_crypto::{AccountSignature, SignatureError, Signer, Suite};
 use althing_types::transaction::Envelope;
-use althing_types::{FiscoSignature, RecoveredTransaction, Transaction};
+use althing_types::{B256, FiscoSignature, RecoveredTransaction, Transaction};
 
 /// The reason why a transaction's sender could not be recovered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -38,16 +38,28 @@ pub fn recover(
     evm_chain_id: u64,
     transaction: Arc<Transaction>,
 ) -> Result<RecoveredTransaction, SenderError> {
-    let sender = match transaction.envelope() {
+    let (digest, signature) = signed_digest(suite, evm_chain_id, &transaction)?;
+    let sender = suite.recover_account(&digest, &signature)?;
+    Ok(RecoveredTransaction { transaction, sender })
+}
+
+/// Returns the digest that a transaction's sender has signed, and the signature, which is not verified.
+///
+/// # Errors
+///
+/// Fails if an Ethereum transaction has another chain id (EIP-155).
+pub fn signed_digest(
+    suite: &dyn Suite,
+    evm_chain_id: u64,
+    transaction: &Transaction,
+) -> Result<(B256, AccountSignature), SenderError> {
+    match transaction.envelope() {
         Envelope::Ethereum(envelope) => {
-            match envelope.chain_id() {
-                Some(found) if found != evm_chain_id => {
-                    return Err(SenderError::ChainId {
-                        found,
-                        expected: evm_chain_id,
-                    });
-                }
-                _ => {}
+            if let Some(found) = envelope.chain_id().filter(|found| *found != evm_chain_id) {
+                return Err(SenderError::ChainId {
+                    found,
+                    expected: evm_chain_id,
+                });
             }
             let signature = envelope.signature();
             let signature = AccountSignature {
@@ -55,14 +67,10 @@ pub fn recover(
                 s: signature.s(),
                 signer: Signer::OddY(signature.v()),
             };
-            suite.recover_account(&envelope.signature_hash(), &signature)?
+            Ok((envelope.signature_hash(), signature))
         }
-        Envelope::Fisco(fisco) => {
-            let digest = fisco.request.signing_hash(suite.hash_fn());
-            suite.recover_account(&digest, &of_fisco(&fisco.signature))?
-        }
-    };
-    Ok(RecoveredTransaction { transaction, sender })
+        Envelope::Fisco(fisco) => Ok((fisco.request.signing_hash(suite.hash_fn()), of_fisco(&fisco.signature))),
+    }
 }
 
 /// Converts an account signature into the three signature fields of a FISCO transaction.

@@ -11,7 +11,7 @@ use revm::context_interface::either::Either;
 use revm::interpreter::InitialAndFloorGas;
 
 use crate::genesis_snapshot::Progress;
-use crate::prices::{AUTHORIZATION_WORK, GAS_MAX};
+use crate::prices::{AUTHORIZATION_WORK, DISK_READ_WORK, GAS_MAX};
 use crate::{BlockLimits, ChainIds, Rules};
 
 /// The reason why a transaction is invalid. The messages begin with go-ethereum's wording, because client tools match
@@ -209,9 +209,11 @@ pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
 }
 
 /// Returns the work (metered execution time) that a transaction costs before any code runs: its intrinsic gas plus a
-/// surcharge per authorisation.
+/// surcharge for each authorisation, and for each account and slot in its access list, which may exist.
 pub(crate) fn intrinsic_work(gas: &InitialAndFloorGas, transaction: &TxEnv) -> u64 {
-    gas.initial_total_gas() + AUTHORIZATION_WORK * transaction.authorization_list.len() as u64
+    let listed: usize = transaction.access_list.iter().map(|it| 1 + it.storage_keys.len()).sum();
+    let authorizations = transaction.authorization_list.len();
+    gas.initial_total_gas() + AUTHORIZATION_WORK * authorizations as u64 + DISK_READ_WORK * listed as u64
 }
 
 fn initial_gas(rules: &Rules, transaction: &TxEnv) -> InitialAndFloorGas {

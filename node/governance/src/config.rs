@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use althing_types::Genesis;
+use althing_types::genesis::SNAPSHOT_INTERVALS;
 use althing_types::ini_file::thousandths_text;
 use althing_types::text::shortened;
 
@@ -20,6 +21,8 @@ const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
 /// The configuration key for the idle time in seconds after which an empty block is made; 0 disables that. FISCO has no
 /// such key.
 const HEARTBEAT: &str = "heartbeat";
+/// The configuration key for the number of blocks between two state snapshots. FISCO has no such key.
+pub const SNAPSHOT_INTERVAL: &str = "snapshot_interval";
 /// The configuration key for the protocol version, which can only be raised. FISCO has no such key.
 pub const PROTOCOL_VERSION: &str = "protocol_version";
 
@@ -30,7 +33,7 @@ struct Key {
     accepted: &'static str,
 }
 
-const KEYS: [Key; 5] = [
+const KEYS: [Key; 6] = [
     Key {
         name: TX_COUNT_LIMIT,
         values: 1..=althing_types::codec::BLOCK_TRANSACTIONS_MAX as u64,
@@ -53,6 +56,11 @@ const KEYS: [Key; 5] = [
         name: HEARTBEAT,
         values: 0..=3_600,
         accepted: "1 to 3600 seconds, or 0 for no empty blocks",
+    },
+    Key {
+        name: SNAPSHOT_INTERVAL,
+        values: SNAPSHOT_INTERVALS,
+        accepted: "10 to 1000000 blocks",
     },
     Key {
         name: PROTOCOL_VERSION,
@@ -78,8 +86,9 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
         accepted,
     };
     let found = KEYS.iter().find(|found| found.name == key);
-    let found =
-        found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, protocol_version"))?;
+    let found = found.ok_or_else(|| {
+        refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, snapshot_interval, protocol_version")
+    })?;
     // Accept only the canonical spelling of a number, so that votes for the same value have the same change id.
     let number = value.parse::<u64>().ok().filter(|number| number.to_string() == value);
     if number.is_some_and(|number| found.values.contains(&number)) {
@@ -100,6 +109,8 @@ pub struct SystemConfig {
     pub timeout_ms: u64,
     /// The idle time after which an empty block is made, in milliseconds; 0 disables such blocks.
     pub heartbeat_ms: u64,
+    /// The number of blocks that the group wants between two state snapshots.
+    pub snapshot_interval: u64,
     pub protocol_version: u32,
 }
 
@@ -110,6 +121,7 @@ impl From<&Genesis> for SystemConfig {
             gas: genesis.gas_limit,
             timeout_ms: genesis.consensus.timeout_ms,
             heartbeat_ms: genesis.consensus.heartbeat_ms.unwrap_or_default(),
+            snapshot_interval: genesis.snapshot_interval,
             protocol_version: genesis.protocol_version,
         }
     }
@@ -124,6 +136,7 @@ impl SystemConfig {
             TX_GAS_LIMIT => Some(self.gas.to_string()),
             CONSENSUS_TIMEOUT => Some(thousandths_text(self.timeout_ms)),
             HEARTBEAT => Some(thousandths_text(self.heartbeat_ms)),
+            SNAPSHOT_INTERVAL => Some(self.snapshot_interval.to_string()),
             PROTOCOL_VERSION => Some(self.protocol_version.to_string()),
             _ => None,
         }
@@ -140,6 +153,7 @@ impl Governance {
             gas: voted(TX_GAS_LIMIT).unwrap_or(genesis.gas),
             timeout_ms: voted(CONSENSUS_TIMEOUT).map_or(genesis.timeout_ms, |seconds| seconds.saturating_mul(1_000)),
             heartbeat_ms: voted(HEARTBEAT).map_or(genesis.heartbeat_ms, |seconds| seconds.saturating_mul(1_000)),
+            snapshot_interval: voted(SNAPSHOT_INTERVAL).unwrap_or(genesis.snapshot_interval),
             protocol_version: self.protocol_version().max(genesis.protocol_version),
         }
     }

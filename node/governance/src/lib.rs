@@ -53,7 +53,7 @@ mod vote;
 
 pub use access::{AccessRule, AccessRuleError, TableName};
 pub use change::{Change, ChangeId, ChangeRequest, Subject, Value};
-pub use config::{PROTOCOL_VERSION, SystemConfig, check_setting, setting_names};
+pub use config::{PROTOCOL_VERSION, SNAPSHOT_INTERVAL, SystemConfig, check_setting, setting_names};
 pub use encode::DecodeError;
 pub use event::{Event, GovernanceOutcome, LapseReason};
 pub use lease::{LEASE_MS_MAX, LeaseRequest, TURN_MS};

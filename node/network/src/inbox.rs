@@ -40,8 +40,13 @@ impl Inbox {
         };
         let began = Instant::now();
         work(inbound);
-        self.0.lock().charge(&sender, began.elapsed());
+        self.charge(&sender, began.elapsed());
         true
+    }
+
+    /// Charges processing time to a sender, which moves its next frames back in the order.
+    pub fn charge(&self, sender: &NodeId, cost: Duration) {
+        self.0.lock().charge(sender, cost);
     }
 }
 

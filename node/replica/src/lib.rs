@@ -59,6 +59,8 @@ pub mod env;
 mod event;
 mod executor;
 mod fork;
+#[cfg(test)]
+mod forwarded_tests;
 mod genesis_snapshot;
 mod gossip;
 mod group_sender;

@@ -13,7 +13,7 @@ use crate::own_account::OwnAccount;
 use crate::testing::{self, Edition, TestHost, node};
 use crate::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
 
-fn admission(fixture: &Fixture) -> Admission {
+pub(crate) fn admission(fixture: &Fixture) -> Admission {
     Admission {
         suite: Edition::Standard.suite(),
         rules: fixture.assembler.genesis_rules().clone(),
@@ -46,8 +46,13 @@ fn insert_after(
     let answers = std::thread::scope(|scope| {
         // The insertion gets the lock after the block. It usually begins before it, since writing a block takes longer than starting a thread.
         let inserting = pool.with(|_| {
-            let inserting =
-                scope.spawn(|| pool.insert(admitted.iter().cloned().map(Ok).collect(), Origin::OWN, &ledger));
+            let inserting = scope.spawn(|| {
+                pool.insert(
+                    admitted.iter().map(|it| Ok(it.clone().into())).collect(),
+                    Origin::OWN,
+                    &ledger,
+                )
+            });
             let block = fixture.build(&fixture.assembler, committed);
             fixture.write(block);
             inserting

@@ -108,6 +108,8 @@ pub enum Fault {
     FalseSnapshot,
     /// A member sends false blocks and certificates to sync.
     FalseBlocks,
+    /// A member forwards transactions with false hints for their signatures.
+    FalseHints,
     /// A node is given a recovery with too few signatures.
     ForgedRecovery,
     /// A minority of the committee, and a stranger, vote for a new member.

@@ -33,6 +33,7 @@ impl Sampler {
                 .status(&status, group.consensus().fault_model, head.unix_ms());
             group.metrics().abstaining(group.abstains());
             group.metrics().standstill(group.standstill_ms() / 1_000);
+            group.metrics().state_hash_load(group.ledger().state_hash_load());
             group.metrics().member(group.is_member());
             group.metrics().behind(highest.saturating_sub(head.height));
         }

@@ -41,6 +41,7 @@ fn block(evm::SimulatedBlock { hash, header, calls }: evm::SimulatedBlock, proto
         genesis: None,
         proof_roots: None,
         totals: None,
+        snapshot_schedule: None,
         snapshot: None,
     };
     let recovered = calls.iter().map(|call| &call.transaction);

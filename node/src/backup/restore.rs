@@ -261,13 +261,16 @@ impl Restore<'_> {
         let last = self.height.unwrap_or(usable);
         self.require_height(&mut newest, last)?;
         // A full backup also has the blocks before its snapshot, but an older one reaches them with less work.
-        let committed_base = self.spec.genesis.snapshots().newest(last).unwrap_or(0);
-        if *newest.states().end() <= committed_base {
+        let has_earlier_snapshot = |series: &Series<'_>| {
+            let committed_base = self.joiner(series, scope).newest_snapshot(last);
+            committed_base.is_ok_and(|base| *series.states().end() <= base)
+        };
+        if has_earlier_snapshot(&newest) {
             return Ok(Some((newest, last)));
         }
-        let older = all.flatten().find(|(series, usable)| {
-            *usable >= last && *series.states().end() <= committed_base && series.has_parts_up_to(last)
-        });
+        let older = all
+            .flatten()
+            .find(|(series, usable)| *usable >= last && series.has_parts_up_to(last) && has_earlier_snapshot(series));
         Ok(Some((older.map_or(newest, |(series, _)| series), last)))
     }
 

@@ -271,7 +271,7 @@ impl Backup<'_> {
         // Keep pruning from deleting any block during the backup.
         let _hold = self.ledger.hold(0);
         let head = self.ledger.head();
-        let base = self.ledger.genesis().snapshots().newest(head.height);
+        let base = self.ledger.genesis().snapshots_at(&head.section).newest(head.height);
         ensure!(
             base.unwrap_or(0) >= self.ledger.oldest().state,
             "the ledger ends before the block with its snapshot commitment; backups resume when the node has caught up"
@@ -376,9 +376,7 @@ impl Parts<'_> {
                 parts.add(&chunk)
             })
         })?;
-        let commitment = ledger
-            .header(height + ledger.genesis().snapshots().delay())?
-            .and_then(|it| it.section.snapshot);
+        let commitment = ledger.commitment_to(height)?;
         if commitment.is_none_or(|commitment| commitment.state != hash(&hashes)) {
             return Err(JoinError::refused(format!(
                 "the disk no longer has the certified state of block {height}"

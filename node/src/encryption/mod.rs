@@ -21,9 +21,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
-use althing_ledger::{Cipher, Engines};
+use althing_ledger::{Cipher, Engines, RocksDb};
 use althing_replica::OpenGroupError;
-use althing_types::config::{EncryptionConfig, NodeConfig};
+use althing_types::config::{EncryptionConfig, MEMORY_BYTES_VARIABLE, NodeConfig};
 use althing_types::encryption::{DATA_KEY_FILE, EncryptionStatus, KEY_FILE};
 use anyhow::{Context, anyhow};
 use parking_lot::Mutex;
@@ -46,6 +46,14 @@ const POLL: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_secs(3);
 const RECHECK: Duration = Duration::from_secs(60);
 
+/// Returns RocksDB, sized for the node's memory, with values encrypted if there is a cipher.
+fn disk_engines(cipher: Option<Cipher>) -> Engines {
+    let memory = std::env::var(MEMORY_BYTES_VARIABLE)
+        .ok()
+        .and_then(|bytes| bytes.parse().ok());
+    Engines::new(Arc::new(RocksDb::with_memory(memory.unwrap_or(0))), cipher)
+}
+
 /// Returns the storage engines for a one-off command, which encrypt if the node is configured to.
 ///
 /// # Errors
@@ -53,22 +61,22 @@ const RECHECK: Duration = Duration::from_secs(60);
 /// Fails if encryption is enabled and the data key cannot be obtained at the first attempt.
 pub fn engines(files: &NodeFiles, config: &NodeConfig, suite: &Arc<dyn Suite>) -> anyhow::Result<Engines> {
     if !config.encryption.enable {
-        return Ok(Engines::default());
+        return Ok(disk_engines(None));
     }
     let manager = KeyManager::new(files, config, suite);
     let data_key = manager.open(&Entries::read(&manager.folder)?)?;
-    Ok(Engines::encrypted(Cipher::new(&*manager.suite, &data_key.key)?))
+    Ok(disk_engines(Some(Cipher::new(&*manager.suite, &data_key.key)?)))
 }
 
 /// Returns the storage engines for a ledger that is deleted when the command ends. If the node encrypts its disk, they
 /// encrypt with a random key that is never stored, so the node's own key is not needed.
 pub(crate) fn scratch_engines(config: &NodeConfig, suite: &dyn Suite) -> anyhow::Result<Engines> {
     if !config.encryption.enable {
-        return Ok(Engines::default());
+        return Ok(disk_engines(None));
     }
     let mut key = [0; 32];
     getrandom::fill(&mut key).context("make a key for the scratch folder")?;
-    Ok(Engines::encrypted(Cipher::new(suite, &key)?))
+    Ok(disk_engines(Some(Cipher::new(suite, &key)?)))
 }
 
 /// Provides a running node's storage engines. With encryption enabled, they are available only once the data key is.
@@ -129,14 +137,14 @@ impl DiskKey {
     /// Fails, with the cause, while the data key is unavailable.
     pub fn engines(&self) -> Result<&Engines, OpenGroupError> {
         let Some(shared) = &self.shared else {
-            return Ok(self.engines.get_or_init(Engines::default));
+            return Ok(self.engines.get_or_init(|| disk_engines(None)));
         };
         // Read the problem first. The cipher is set before the problem is cleared, so a missing cipher always has a
         // cause.
         let problem = shared.status.lock().problem.clone();
         let cipher = shared.cipher.get();
         let cipher = cipher.ok_or_else(|| OpenGroupError::Key(problem.unwrap_or_default()))?;
-        Ok(self.engines.get_or_init(|| Engines::encrypted(cipher.clone())))
+        Ok(self.engines.get_or_init(|| disk_engines(Some(cipher.clone()))))
     }
 
     /// Returns the state of disk encryption, or `None` if it is disabled.

@@ -92,6 +92,10 @@ impl Inbox for GroupInbox {
     fn serve(&self, handle: &mut dyn FnMut(&NodeId, &Bytes)) -> bool {
         self.0.serve(|inbound| handle(&inbound.peer, &inbound.payload.into()))
     }
+
+    fn charge(&self, peer: &NodeId, cost: Duration) {
+        self.0.charge(peer, cost);
+    }
 }
 
 #[cfg(test)]

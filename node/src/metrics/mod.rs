@@ -66,6 +66,9 @@ struct Families {
     messages_refused: Family<ReasonLabel, Counter>,
     compact_hits: ByGroup<Counter>,
     compact_misses: ByGroup<Counter>,
+    speculation_kept: ByGroup<Counter>,
+    speculation_discarded: ByGroup<Counter>,
+    state_hash_load: ByGroup<Gauge<f64, AtomicU64>>,
     evidence: ByGroup<Counter>,
     block_time: ByGroup<Gauge<f64, AtomicU64>>,
     behind: ByGroup<Gauge>,
@@ -173,6 +176,9 @@ impl Families {
             messages_refused: Family::default(),
             compact_hits: Family::default(),
             compact_misses: Family::default(),
+            speculation_kept: Family::default(),
+            speculation_discarded: Family::default(),
+            state_hash_load: Family::default(),
             evidence: Family::default(),
             block_time: Family::default(),
             behind: Family::default(),
@@ -292,6 +298,16 @@ impl Families {
             self.compact_misses.clone(),
         );
         r.register(
+            "speculation_kept",
+            "Transactions that ran ahead on another core, and whose result was kept",
+            self.speculation_kept.clone(),
+        );
+        r.register(
+            "speculation_discarded",
+            "Transactions that ran ahead on another core, and whose result was discarded",
+            self.speculation_discarded.clone(),
+        );
+        r.register(
             "evidence",
             "Proofs that a sealer signed conflicting messages",
             self.evidence.clone(),
@@ -316,6 +332,11 @@ impl Families {
             "blocks_behind",
             "Blocks from the last committed one to the highest announced by a peer",
             self.behind.clone(),
+        );
+        r.register(
+            "state_hash_load",
+            "Time of the last hash of the whole state, divided by the time that ten blocks a second leave for it",
+            self.state_hash_load.clone(),
         );
         r.register(
             "oldest_block",
@@ -476,6 +497,11 @@ impl Metrics {
         gauge.set(i64::from(is_member));
     }
 
+    /// Sets the gauge that shows how near the hashing of the whole state is to delaying blocks, which it does above 1.
+    pub fn state_hash_load(&self, load: f64) {
+        self.families.state_hash_load.get_or_create(&self.label()).set(load);
+    }
+
     /// Sets the gauge for the number of blocks by which this node trails the highest announced one.
     pub fn behind(&self, blocks: u64) {
         self.families.behind.get_or_create(&self.label()).set(signed(blocks));
@@ -554,6 +580,13 @@ impl althing_replica::env::Metrics for Metrics {
         let label = self.label();
         f.compact_hits.get_or_create(&label).inc_by(hits as u64);
         f.compact_misses.get_or_create(&label).inc_by(misses as u64);
+    }
+
+    fn speculated(&self, kept: usize, discarded: usize) {
+        let f = &self.families;
+        let label = self.label();
+        f.speculation_kept.get_or_create(&label).inc_by(kept as u64);
+        f.speculation_discarded.get_or_create(&label).inc_by(discarded as u64);
     }
 
     fn evidence(&self, _: &Evidence) {

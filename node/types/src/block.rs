@@ -6,7 +6,9 @@ use std::sync::Arc;
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable, RlpEncodableWrapper};
 
 use crate::codec::{BLOCK_BYTES_MAX, BLOCK_TRANSACTIONS_MAX, bounded};
-use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, ProofRoots, SnapshotCommitment, Totals, Transaction};
+use crate::{
+    B256, Bytes, DecodeError, HashFn, Header, NodeId, ProofRoots, SnapshotCommitment, Snapshots, Totals, Transaction,
+};
 
 /// The block fields that Ethereum's header lacks. Their hash is the header's `extraData`.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
@@ -30,6 +32,8 @@ pub struct Section {
     /// The hashes of a recent state snapshot. Present only in the block that commits to that snapshot, a fixed number
     /// of blocks after it.
     pub snapshot: Option<SnapshotCommitment>,
+    /// The schedule of snapshots. Present once a vote has changed the interval of the genesis.
+    pub snapshot_schedule: Option<Snapshots>,
 }
 
 impl Section {

@@ -9,9 +9,16 @@ use crate::{B256, BLOCK_LIMIT_BLOCKS, HashFn, SealerSet};
 
 /// A group's snapshot schedule. The state after every `interval`th block is a *snapshot*. The block a fifth of the
 /// interval later *commits* to it by including its hash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+///
+/// A vote can change the interval (ADR 0104), after which every block carries the schedule. A block's schedule describes
+/// the heights from the last change up to the next block. For an earlier height, use the schedule of that block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Snapshots {
     interval: u64,
+    /// The height from which the interval counts: 0, or that of the block that changed it.
+    since: u64,
+    /// The height of the last snapshot below `since`, or 0 if the interval has never changed.
+    previous: u64,
 }
 
 /// The total and the failed number of transactions in the chain, up to and including one block.
@@ -48,21 +55,58 @@ pub fn sealer_history_hash<'a>(sets: impl IntoIterator<Item = (u64, &'a SealerSe
 }
 
 impl Snapshots {
-    /// Creates a schedule with a snapshot every `interval` blocks (at least 2).
-    pub fn every(interval: u64) -> Self {
+    /// Creates the schedule of a genesis, with a snapshot every `interval` blocks (at least 2).
+    pub const fn every(interval: u64) -> Self {
         Self {
-            interval: interval.max(2),
+            interval,
+            since: 0,
+            previous: 0,
         }
+    }
+
+    /// Returns the number of blocks between two snapshots.
+    pub fn interval(self) -> u64 {
+        // A peer's block may carry any number.
+        self.interval.max(2)
     }
 
     /// Returns the number of blocks from a snapshot to the block that includes its hash.
     pub fn delay(self) -> u64 {
-        (self.interval / 5).max(1)
+        (self.interval() / 5).max(1)
+    }
+
+    /// Returns the schedule of the block at `height`, given that this is its parent's and the group wants `interval`.
+    ///
+    /// A change waits until the latest snapshot is committed. It also waits for the group's first snapshot, whose height
+    /// a joining node must know from the genesis alone.
+    #[must_use]
+    pub fn next(self, height: u64, interval: u64) -> Self {
+        let is_settled = self.pending(height).is_none() && self.committed_by(height).is_none();
+        match self.newest(height) {
+            Some(previous) if is_settled && interval != self.interval => Self {
+                interval,
+                since: height,
+                previous,
+            },
+            _ => self,
+        }
     }
 
     /// Returns whether a snapshot is taken of the state after the block at `height`.
-    pub const fn is_at(self, height: u64) -> bool {
-        height > 0 && height.is_multiple_of(self.interval)
+    pub fn is_at(self, height: u64) -> bool {
+        self.at_or_below(height) == Some(height)
+    }
+
+    /// Returns the height of the last snapshot under the current interval that is at or below `height`.
+    fn at_or_below(self, height: u64) -> Option<u64> {
+        let base = height - height.checked_sub(self.since)? % self.interval();
+        (base > self.since).then_some(base)
+    }
+
+    /// Returns the height of the first snapshot above `height` under the current interval.
+    pub fn after(self, height: u64) -> u64 {
+        let base = self.at_or_below(height).unwrap_or(self.since);
+        base.saturating_add(self.interval())
     }
 
     /// Returns the height of the snapshot whose hash the block at `height` includes, or `None` if that block includes
@@ -73,14 +117,13 @@ impl Snapshots {
 
     /// Returns the height of the newest snapshot whose hash is included in a block up to `head`, if any.
     pub fn newest(self, head: u64) -> Option<u64> {
-        let latest = head.checked_sub(self.delay())?;
-        Some(latest - latest % self.interval).filter(|base| *base > 0)
+        let current = self.at_or_below(head.saturating_sub(self.delay()));
+        current.or(Some(self.previous)).filter(|base| *base > 0)
     }
 
     /// Returns the height of the snapshot at or below `head` whose hash is not yet included in a block, if any.
     pub fn pending(self, head: u64) -> Option<u64> {
-        let base = head - head % self.interval;
-        (base > 0 && head - base < self.delay()).then_some(base)
+        self.at_or_below(head).filter(|base| head - base < self.delay())
     }
 
     /// Returns the oldest block that a node needs along with the state snapshot at height `base`. FISCO transactions
@@ -113,5 +156,38 @@ mod tests {
             );
         }
         assert_eq!([900, 1_000, 1_100].map(Snapshots::first_block), [1, 1, 101]);
+    }
+
+    /// Returns the snapshots and the blocks that commit to them, in a chain whose group wants `interval(height)`.
+    fn run(blocks: u64, interval: impl Fn(u64) -> u64) -> Vec<(u64, u64)> {
+        let mut parent = Snapshots::every(interval(0));
+        let mut taken = Vec::new();
+        let mut committed: Vec<(u64, u64)> = Vec::new();
+        for height in 1..=blocks {
+            let own = parent.next(height, interval(height));
+            let of_block = |schedule: Snapshots| (schedule.is_at(height), schedule.committed_by(height));
+            assert_eq!(of_block(own), of_block(parent), "{height}");
+            taken.extend(own.is_at(height).then_some(height));
+            committed.extend(own.committed_by(height).map(|base| (base, height)));
+            assert_eq!(own.newest(height), committed.last().map(|(base, _)| *base), "{height}");
+            assert_eq!(own.pending(height).as_slice(), &taken[committed.len()..], "{height}");
+            assert!(own.after(height) > height && own.is_at(own.after(height)));
+            parent = own;
+        }
+        committed
+    }
+
+    #[test]
+    fn interval_changes_only_between_a_commitment_and_the_next_snapshot() {
+        let from = |first: u64, interval: u64| move |height| if height < first { 100 } else { interval };
+        assert_eq!(run(800, from(150, 500)), [(100, 120), (650, 750)]);
+        for first in [1, 100, 120, 121] {
+            assert_eq!(run(800, from(first, 500)), [(100, 120), (621, 721)], "{first}");
+        }
+        assert_eq!(
+            run(245, from(200, 10)),
+            [(100, 120), (200, 220), (231, 233), (241, 243)]
+        );
+        assert!(run(3_000, |height| 10 + height / 37 * 7 % 50).len() > 20);
     }
 }

@@ -138,9 +138,11 @@ impl Kind {
             Self::Count => "a whole number from 0, or -1 for all",
             Self::Group => "a whole number from 1 to 32767",
             Self::Boolean => "true or false",
-            Self::Key => "tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat or protocol_version",
+            Self::Key => {
+                "tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, snapshot_interval or protocol_version"
+            }
             Self::Setting => {
-                "1 to 100000 for tx_count_limit, 10000000 to 2^53 - 1 for tx_gas_limit, 3 to 60 for consensus_timeout, 0 to 3600 for heartbeat, a higher one for protocol_version"
+                "1 to 100000 for tx_count_limit, 10000000 to 2^53 - 1 for tx_gas_limit, 3 to 60 for consensus_timeout, 0 to 3600 for heartbeat, 10 to 1000000 for snapshot_interval, a higher one for protocol_version"
             }
             Self::Permission => "read, send or deploy",
             Self::Grantee => {

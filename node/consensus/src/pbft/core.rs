@@ -1,6 +1,7 @@
 //! The state of PBFT and its main loop. Each step records one input, and then applies the protocol's rules (the
 //! `rule_*` methods in the sibling modules) until none changes the state.
 
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -12,13 +13,14 @@ use super::future::FutureMessages;
 use super::reasons::WorkReasons;
 use super::round::{Round, SentMessage, SentRoundChange};
 use super::timers::Timers;
+use super::wire::ParsedMessage;
 use super::{
     FAULT_MODEL, Message, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedBy, SignedRecord, Tag, Vote,
     VoteCertificate, encode_message,
 };
 use crate::{
     Consensus, ConsensusStatus, Domains, Head, Input, Now, Output, PersistId, Record, Refusal, Settings, Slot, Timer,
-    To,
+    To, Unverified,
 };
 
 /// A message signed by this node, which counts locally only once it is durable.
@@ -366,6 +368,12 @@ impl Consensus for Pbft {
             self.apply_rules();
         }
         std::mem::take(&mut self.out)
+    }
+
+    fn is_redundant(&self, message: &dyn Unverified) -> bool {
+        let message = (message as &dyn Any).downcast_ref::<ParsedMessage>();
+        let vote = message.and_then(ParsedMessage::vote);
+        vote.is_some_and(|(slot, phase, block)| self.is_vote_redundant(slot, phase, block))
     }
 
     fn status(&self) -> ConsensusStatus {

@@ -41,6 +41,19 @@ impl Pbft {
         }
     }
 
+    /// Returns whether a vote comes too late to matter. One for another block than this node's still counts, because it
+    /// may prove an equivocation. So does one above view 0, which shows that its sender has reached that view.
+    pub(super) fn is_vote_redundant(&self, slot: Slot, phase: Phase, block: B256) -> bool {
+        if slot.height != self.round.slot.height {
+            // A vote for an older block shows that its sender is behind.
+            return slot.height == self.head.height;
+        }
+        // The count of PREPAREs would not do: a faulty sealer can displace its own vote before this node has used it.
+        let has_committed = self.round.accepted == Some((0, block)) && self.round.has_signed(Phase::Commit, 0);
+        let is_decided = self.round.decided.as_ref().is_some_and(|it| it.block == block);
+        slot.view == 0 && (is_decided || (phase == Phase::Prepare && has_committed))
+    }
+
     /// Casts the next vote that is due for the accepted proposal: PREPARE once it has executed, and COMMIT once a
     /// quorum has prepared it. Returns whether a vote was cast.
     pub(super) fn rule_vote(&mut self) -> bool {

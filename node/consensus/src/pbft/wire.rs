@@ -404,6 +404,21 @@ impl From<WireError> for MessageRefusal {
 }
 
 impl ParsedMessage {
+    /// Returns the slot, the phase and the block of a vote, or `None` for any other message.
+    pub(super) fn vote(&self) -> Option<(Slot, Phase, B256)> {
+        let Wire::Vote(WireVote {
+            height,
+            view,
+            phase,
+            block,
+            ..
+        }) = self.0
+        else {
+            return None;
+        };
+        Some((Slot { height, view }, vote_phase("a vote", phase).ok()?, block))
+    }
+
     /// Returns the height and the signer of each signature in the message's embedded round changes and certificates.
     fn proofs(&self) -> impl Iterator<Item = (u64, NodeId)> {
         let (changes, certificates): (&[WireRoundChange], &[WireCertificate]) = match &self.0 {

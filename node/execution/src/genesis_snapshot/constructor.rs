@@ -48,6 +48,7 @@ pub fn run_constructor(
             gas: GAS_LIMIT_DEFAULT,
             timeout_ms: TIMEOUT_MS_DEFAULT,
             heartbeat_ms: 0,
+            snapshot_interval: 10_000,
         },
     };
     let never = AtomicBool::new(false);

@@ -16,6 +16,7 @@
 mod batches;
 mod lane;
 mod speculation;
+mod weight;
 mod workers;
 
 use std::collections::VecDeque;
@@ -27,6 +28,7 @@ use althing_types::{Address, B256, RecoveredTransaction};
 use self::batches::{Declarations, batches};
 use self::lane::{Run, Task};
 pub(crate) use self::speculation::Speculation;
+use self::weight::Weight;
 pub use self::workers::Workers;
 use crate::evm::Machine;
 use crate::{BlockContext, Rules};
@@ -35,9 +37,6 @@ use crate::{BlockContext, Rules};
 /// passes grow up to `WINDOW_MAX`.
 const WINDOW_FIRST: usize = 16;
 const WINDOW_MAX: usize = 256;
-/// The minimum expected work (metered execution time) for which speculation is worthwhile, about a dozen token
-/// transfers. Less would finish before another thread has woken up.
-const WINDOW_WORK_MIN: u64 = 400_000;
 /// The target number of transaction batches per thread in parallel execution. With several each, the other threads can
 /// take over the share of one that starts late.
 const BATCHES_OF_THREAD: usize = 8;
@@ -67,6 +66,7 @@ pub(crate) struct Progress<'b, 'a> {
 /// Schedules the speculative execution of one block's transactions, and holds the results until they are needed.
 pub(crate) struct Speculator<'a> {
     workers: &'a Workers,
+    weight: Weight,
     declarations: Declarations,
     /// The hash, sender and speculative result of each scheduled transaction that the block has not reached yet.
     window: VecDeque<(B256, Address, Option<Run>)>,
@@ -92,6 +92,7 @@ impl<'a> Speculator<'a> {
         let limits = &block.limits;
         Self {
             workers,
+            weight: Weight::new(workers.heavy),
             declarations: Declarations::default(),
             window: VecDeque::new(),
             unused: Vec::new(),
@@ -113,12 +114,13 @@ impl<'a> Speculator<'a> {
         progress: &Progress<'_, '_>,
         upcoming: impl Iterator<Item = &'t RecoveredTransaction>,
     ) {
-        // The first transaction always runs serially: it may carry a recovery, and it gives the first estimate of work.
-        if !self.window.is_empty() || self.pause > 0 || progress.transactions == 0 {
+        if !self.window.is_empty() {
             return;
         }
         self.close_window();
-        if self.pause > 0 {
+        let time = || (self.workers.clock)() + self.report.elsewhere;
+        // The first transaction always runs serially: it may carry a recovery, and it gives the first estimate of work.
+        if !self.weight.is_heavy(progress.transactions, time) || self.pause > 0 || progress.transactions == 0 {
             return;
         }
         let threads = self.workers.threads();
@@ -131,9 +133,6 @@ impl<'a> Speculator<'a> {
         let room = (limits.transactions as usize).saturating_sub(progress.transactions);
         let size = self.size.min(room).min(affordable.min(work_left / mean) as usize);
         let window: Vec<_> = upcoming.take(size).collect();
-        if window.len() as u64 * mean < WINDOW_WORK_MIN {
-            return self.back_off(window.len());
-        }
         let journal = &progress.machine.ctx.journaled_state;
         let batch_size = window.len().div_ceil(threads * BATCHES_OF_THREAD);
         let batches = batches(&window, batch_size, &mut self.declarations, journal.database.reader);

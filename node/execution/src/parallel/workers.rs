@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
+use super::weight::HEAVY;
+
 /// The maximum number of threads for parallel execution. A single thread validates their results, and cannot keep up
 /// with more.
 const THREADS_MAX: usize = 16;
@@ -18,11 +20,13 @@ pub struct Workers {
     pool: Mutex<ThreadPool>,
     threads: usize,
     pub(super) clock: fn() -> Duration,
+    /// The mean processor time of a transaction from which it is executed speculatively.
+    pub(super) heavy: Duration,
 }
 
 impl Workers {
     /// Starts a pool for `cores` processors. Returns `None` if there is only one, or if threads cannot be started.
-    /// `clock` returns the calling thread's processor time, and is used only for reporting.
+    /// `clock` returns the calling thread's processor time, which decides whether speculation pays. No result depends on it.
     pub fn new(cores: usize, clock: fn() -> Duration) -> Option<Self> {
         let threads = cores.min(THREADS_MAX);
         let others = threads.checked_sub(1).filter(|others| *others > 0)?;
@@ -32,7 +36,15 @@ impl Workers {
             pool: Mutex::new(pool.ok()?),
             threads,
             clock,
+            heavy: HEAVY,
         })
+    }
+
+    /// Makes the pool speculate on light transactions too. That is slower, and lets tests compare the results of any block.
+    #[must_use]
+    pub fn eager(self) -> Self {
+        let heavy = Duration::ZERO;
+        Self { heavy, ..self }
     }
 
     /// Returns the number of threads that execute in parallel, including the calling thread.

@@ -221,6 +221,10 @@ impl StorageReader for Storage<'_, '_> {
         let word = journal.sload(contract, slot).map_err(|error| error.0)?;
         if word.is_cold {
             self.charge(COLD_READ_GAS)?;
+            let work = self.context.chain.disk_reads.work_of_slot(contract, slot, word.data);
+            self.budget
+                .as_mut()
+                .map_or(Ok(()), |budget| budget.charge_apart(0, work))?;
             // Check the memory limit: the slot is now in the journal, and one call may read any number of slots.
             self.hold(0)?;
         }

@@ -41,6 +41,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
         gas: 1_000_000,
         timeout_ms: 3_000,
         heartbeat_ms: 0,
+        snapshot_interval: 10_000,
         protocol_version: version,
     };
     let context = CallContext {

@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use alloy_consensus::SignableTransaction;
+use alloy_consensus::{SignableTransaction, TxEip2930};
+use alloy_eips::eip2930::{AccessList, AccessListItem};
 use alloy_primitives::{I256, TxKind, hex};
 use alloy_sol_types::{SolCall, sol};
 use althing_execution::memory::MemoryState;
@@ -71,7 +72,7 @@ fn has_effect(receipt: &althing_types::Receipt) -> bool {
 }
 
 fn workers(threads: usize) -> Workers {
-    Workers::new(threads, Duration::default).unwrap()
+    Workers::new(threads, Duration::default).unwrap().eager()
 }
 
 fn count(slot: u64, reverts_at: u64) -> Vec<u8> {
@@ -298,6 +299,28 @@ impl World {
         (Some(to), input, value)
     }
 
+    /// Lists accounts and slots that the block's transactions use, whether or not this one does.
+    fn access_list(&mut self, to: Address) -> AccessList {
+        let mut items = vec![];
+        for _ in 0..self.below(4) {
+            let others = [
+                user(self.below(self.spread)),
+                owner(),
+                place(5),
+                DAG_TRANSFER,
+                Address::with_last_byte(3),
+            ];
+            let addresses = [&[to, to, self.token][..], &self.counters, &others].concat();
+            items.push(AccessListItem {
+                address: addresses[self.below(addresses.len() as u64) as usize],
+                storage_keys: (0..self.below(4))
+                    .map(|_| word(self.below(self.spread)).into())
+                    .collect(),
+            });
+        }
+        AccessList(items)
+    }
+
     /// Also transactions that no block may hold: with a wrong nonce, a used randomid, or too little gas or balance.
     fn offer(&mut self) -> Vec<RecoveredTransaction> {
         self.spread = [2, 8, 64, 64, 1_000][self.below(5) as usize];
@@ -338,6 +361,18 @@ impl World {
                 let list = [authorise(delegate, nonce_of(&self.chain.state, owner()))];
                 let transaction = unsigned(nonce, owner(), &input, &list);
                 recovered(transaction.into_signed(no_signature()).into(), from)
+            } else if let (Some(to), 6..=15) = (to, kind) {
+                let transaction = TxEip2930 {
+                    chain_id: block().ids.evm,
+                    nonce,
+                    gas_limit: 1_000_000,
+                    to: TxKind::Call(to),
+                    value: U256::from(value),
+                    input: input.into(),
+                    access_list: self.access_list(to),
+                    ..TxEip2930::default()
+                };
+                recovered(transaction.into_signed(no_signature()).into(), from)
             } else {
                 let gas = if kind == 4 { 26_000 } else { 1_000_000 };
                 Tx {
@@ -362,7 +397,7 @@ fn serial_and_parallel_execution_agree_in_random_blocks() {
     let mut included = 0;
     let mut reverted = 0;
     let mut world = World::new(0);
-    let mut effects = [0; 3];
+    let mut effects = [0; 4];
     for number in 0..blocks {
         if number % 40 == 0 {
             world = World::new(number);
@@ -397,7 +432,12 @@ fn serial_and_parallel_execution_agree_in_random_blocks() {
         included += transactions.len();
         for (recovered, receipt) in transactions.iter().zip(&built.receipts) {
             let to = recovered.transaction.to();
-            let kinds = [to == Some(world.shop), to == Some(CNS), recovered.sender == sender(1)];
+            let kinds = [
+                to == Some(world.shop),
+                to == Some(CNS),
+                recovered.sender == sender(1),
+                receipt.transaction_type == 1,
+            ];
             for (count, is_kind) in effects.iter_mut().zip(kinds) {
                 *count += u64::from(is_kind && has_effect(receipt));
             }
@@ -405,7 +445,7 @@ fn serial_and_parallel_execution_agree_in_random_blocks() {
         reverted += built.receipts.iter().filter(|it| it.status == status::REVERT).count();
     }
     println!("{blocks} blocks, {included} transactions: {adopted} adopted, {discarded} discarded, {reverted} reverted");
-    println!("with an effect, of the shop, names and grants: {effects:?}");
+    println!("with an effect, of the shop, names, grants and access lists: {effects:?}");
     assert!(effects.iter().all(|count| *count > blocks / 20));
     assert!(adopted > included / 3 && discarded > included / 25 && reverted > included / 50);
 }
@@ -442,6 +482,21 @@ fn independent_calls_are_adopted_and_conflicts_tried_seldom() {
     assert_eq!((report.adopted, report.discarded), (599, 0));
     let (_, report) = verify(&workers, &state, &counts((0..1_000).map(|_| 0))).unwrap();
     assert!((1..100).contains(&report.discarded), "{report:?}");
+}
+
+#[test]
+fn only_transactions_that_take_long_run_ahead() {
+    /// A clock that advances by `MICROS` whenever it is read, which is at least once in 16 transactions.
+    fn clock<const MICROS: u64>() -> Duration {
+        thread_local!(static NOW: std::cell::Cell<u64> = const { std::cell::Cell::new(0) });
+        Duration::from_micros(NOW.replace(NOW.get() + MICROS))
+    }
+    let state = state_with(&[(place(1), COUNTER)]);
+    let adopted = |clock| {
+        let (_, report) = verify(&Workers::new(2, clock).unwrap(), &state, &counts(0..600)).unwrap();
+        report.adopted
+    };
+    assert_eq!([adopted(clock::<30>), adopted(clock::<2_000>)], [0, 599]);
 }
 
 #[test]

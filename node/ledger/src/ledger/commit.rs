@@ -96,7 +96,7 @@ impl Ledger {
         *self.inner.head.write() = head.clone();
         // Cache the block only after updating the head, because readers of the cache do not check the head.
         self.inner.recent.write().push(recent);
-        self.inner.hasher.start(head.height);
+        self.inner.hash_pending_snapshot();
         Ok(head)
     }
 }

@@ -13,6 +13,7 @@ pub(super) fn genesis_block(genesis: &Genesis, genesis_hash: B256, state_root: B
         genesis: Some(genesis_hash),
         proof_roots: None,
         totals: None,
+        snapshot_schedule: None,
         snapshot: None,
     };
     let header = Header {

@@ -205,7 +205,7 @@ impl Ledger {
         let salt = TopicSalt::read(storage.as_ref(), hash).map_err(damaged)?;
         let inner = Inner::new(storage, stored, suite, options, head, salt);
         inner.check_chain().map_err(damaged)?;
-        inner.hasher.start(inner.head.read().height);
+        inner.hash_pending_snapshot();
         Ok(OpenedLedger {
             ledger: Self { inner: Arc::new(inner) },
             genesis_differences,
@@ -374,7 +374,6 @@ impl Inner {
                 genesis.group_id,
                 Arc::clone(&storage),
                 hash,
-                genesis.snapshots(),
                 options.hashes_in_background,
             ),
             head: RwLock::new(Arc::new(head)),

@@ -55,7 +55,7 @@ impl Ledger {
     /// newest certified state snapshot (`Snapshots::first_block`), or 1 if there is no such snapshot. This node needs
     /// no earlier block either, even to hash its state.
     pub fn first_needed(&self) -> u64 {
-        let newest = self.genesis().snapshots().newest(self.head().height);
+        let newest = self.newest_snapshot();
         newest.map_or(1, Snapshots::first_block)
     }
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use althing_types::{B256, GroupId, HashFn, Snapshots};
 use parking_lot::Mutex;
@@ -16,6 +16,9 @@ use super::full::full_state_hash;
 use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
+
+/// The time between the blocks of a busy group with the default settings.
+const BLOCK_TIME: Duration = Duration::from_millis(100);
 
 type WalkResult = Result<Option<B256>, LedgerError>;
 
@@ -33,36 +36,31 @@ pub(crate) struct StateHasher {
     group: GroupId,
     storage: Arc<dyn Storage>,
     hash: HashFn,
-    snapshots: Snapshots,
     uses_thread: bool,
     /// The height of the latest snapshot to be hashed, and the progress of that computation.
     walk: Mutex<Option<(u64, Walk)>>,
     cancelled: Arc<AtomicBool>,
+    /// How long the latest complete walk took.
+    took: Arc<Mutex<Duration>>,
 }
 
 impl StateHasher {
-    pub(crate) fn new(
-        group: GroupId,
-        storage: Arc<dyn Storage>,
-        hash: HashFn,
-        snapshots: Snapshots,
-        uses_thread: bool,
-    ) -> Self {
+    pub(crate) fn new(group: GroupId, storage: Arc<dyn Storage>, hash: HashFn, uses_thread: bool) -> Self {
         Self {
             group,
             storage,
             hash,
-            snapshots,
             uses_thread,
             walk: Mutex::new(None),
             cancelled: Arc::default(),
+            took: Arc::default(),
         }
     }
 
     /// Starts hashing the snapshot that a block after `head` will commit to, unless this has already started or the
     /// hash is stored.
-    pub(crate) fn start(&self, head: u64) {
-        let Some(base) = self.snapshots.pending(head) else {
+    pub(crate) fn start(&self, snapshots: Snapshots, head: u64) {
+        let Some(base) = snapshots.pending(head) else {
             return;
         };
         let mut walk = self.walk.lock();
@@ -80,6 +78,7 @@ impl StateHasher {
         let storage = Arc::clone(&self.storage);
         let hash = self.hash;
         let cancelled = Arc::clone(&self.cancelled);
+        let took = Arc::clone(&self.took);
         let span = info_span!("state_hash", group = %self.group, height = base);
         let thread = std::thread::Builder::new().name("state-hash".to_owned());
         let spawned = thread.spawn(move || {
@@ -88,7 +87,10 @@ impl StateHasher {
             let walked = full_state_hash(storage.as_ref(), base, hash, &cancelled);
             match &walked {
                 Ok(None) => {}
-                Ok(Some(_)) => info!(seconds = began.elapsed().as_secs(), "the whole state is hashed"),
+                Ok(Some(_)) => {
+                    *took.lock() = began.elapsed();
+                    info!(seconds = began.elapsed().as_secs(), "the whole state is hashed");
+                }
                 Err(error) => {
                     warn!("the whole state could not be hashed, which is tried again when the hash is due: {error}")
                 }
@@ -96,6 +98,11 @@ impl StateHasher {
             walked
         });
         *walk = spawned.ok().map(|thread| (base, Walk::Running(thread)));
+    }
+
+    /// Returns the duration of the latest walk, as a fraction of the time that a busy group leaves for it.
+    pub(crate) fn load(&self, snapshots: Snapshots) -> f64 {
+        self.took.lock().div_duration_f64(BLOCK_TIME) / snapshots.delay() as f64
     }
 
     /// Returns the hash of the whole state after the committed block `base`. Waits for the background thread, or
@@ -109,7 +116,7 @@ impl StateHasher {
             }
             Some((of, Walk::Running(thread))) if of == base => {
                 if !thread.is_finished() {
-                    warn!(group = %self.group, height = base, "the next block waits until the whole state is hashed");
+                    warn!(group = %self.group, height = base, "the next block waits until the whole state is hashed; if a node that is in sync says this, vote for a longer snapshot_interval");
                 }
                 thread.join().ok().and_then(Result::ok).flatten()
             }

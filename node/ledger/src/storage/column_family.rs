@@ -76,12 +76,12 @@ impl Column {
     /// part of the storage format.
     pub(super) const fn place(self) -> (Family, u8) {
         match self {
-            Self::Meta => (Family::State, b'm'),
+            Self::Meta => (Family::Meta, b'm'),
             Self::Accounts => (Family::State, b'a'),
             Self::Slots => (Family::State, b's'),
             Self::Code => (Family::State, b'c'),
-            Self::Changes => (Family::State, b'd'),
-            Self::Votes => (Family::State, b'v'),
+            Self::Changes => (Family::Meta, b'd'),
+            Self::Votes => (Family::Meta, b'v'),
             Self::Transactions => (Family::Hashes, b't'),
             Self::BlockHashes => (Family::Hashes, b'b'),
             Self::Trie => (Family::Hashes, b'n'),
@@ -99,6 +99,9 @@ impl Column {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Family {
     State,
+    /// Mostly the indexes of logs and accounts. They grow faster than the state, whose files they must not make
+    /// RocksDB rewrite.
+    Meta,
     Hashes,
     Headers,
     Bodies,
@@ -108,8 +111,9 @@ pub(super) enum Family {
 }
 
 impl Family {
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::State,
+        Self::Meta,
         Self::Hashes,
         Self::Headers,
         Self::Bodies,
@@ -123,6 +127,7 @@ impl Family {
         match self {
             // RocksDB always creates this family.
             Self::State => "default",
+            Self::Meta => "meta",
             Self::Hashes => "hashes",
             Self::Headers => "headers",
             Self::Bodies => "bodies",

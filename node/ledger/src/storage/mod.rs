@@ -49,11 +49,6 @@ impl Engines {
         Self { local, cipher }
     }
 
-    /// Returns RocksDB with all values encrypted by `cipher`.
-    pub fn encrypted(cipher: Cipher) -> Self {
-        Self::new(Arc::new(RocksDb::default()), Some(cipher))
-    }
-
     /// Returns the cipher, which also encrypts ledger data outside the database, such as the consensus vote log.
     /// Returns `None` if encryption is off.
     pub const fn cipher(&self) -> Option<&Cipher> {

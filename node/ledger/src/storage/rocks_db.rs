@@ -14,8 +14,6 @@ use super::column_family::{Column, Family};
 use super::interface::{Batch, Engine, Entries, Entry, Storage, StorageError};
 use crate::files::{FileSystem, OsFileSystem};
 
-/// The size in bytes at which a column family's write buffer is flushed.
-const WRITE_BUFFER_BYTES: usize = 8 << 20;
 /// The allocation step of a write buffer, in bytes. It is small so that idle column families use little memory.
 const ARENA_BLOCK_BYTES: usize = 64 << 10;
 /// The size of a data block in RocksDB's table files, in bytes.
@@ -24,16 +22,13 @@ const BLOCK_BYTES: usize = 8 << 10;
 const BLOOM_BITS: f64 = 10.0;
 /// The maximum number of files that one group's database keeps open.
 const OPEN_FILES: i32 = 256;
-/// Bytes of write-ahead log after which the oldest family is flushed; bounds the replay at open.
-const WAL_BYTES: u64 = 48 << 20;
 /// The size in bytes of the write-ahead log above which `reclaim` also flushes all column families. Flushing every time
 /// would leave many tiny files in families whose files are never merged.
 const WAL_SPARED_BYTES: u64 = 8 << 20;
-/// The initial size in bytes of the shared cache of data blocks, indexes and filters. A group's settings can enlarge
-/// it.
-const CACHE_BYTES: usize = 32 << 20;
-/// The total size of the write buffers of all groups, in bytes.
-const ALL_WRITE_BUFFERS_BYTES: usize = 32 << 20;
+/// The least size in bytes of the shared cache of data blocks, indexes and filters, and of all write buffers together.
+const SHARE_BYTES_MIN: usize = 32 << 20;
+/// The greatest total size of the write buffers, in bytes. After a crash, a node must replay about as much.
+const WRITE_BUFFERS_BYTES_MAX: usize = 512 << 20;
 
 /// The RocksDB storage engine. All groups' databases share one cache and one write buffer budget, so more groups need
 /// little more memory.
@@ -41,15 +36,29 @@ pub struct RocksDb {
     cache: Cache,
     cache_bytes: Mutex<usize>,
     write_buffers: WriteBufferManager,
+    /// The total size of the write buffers of all groups, in bytes.
+    write_buffers_bytes: usize,
+}
+
+impl RocksDb {
+    /// Creates the engine for a node that has `bytes` of memory. The cache and the write buffers each get an eighth of
+    /// it, and at least 32 MiB. A group's settings can enlarge the cache.
+    pub fn with_memory(bytes: usize) -> Self {
+        let cache_bytes = (bytes / 8).max(SHARE_BYTES_MIN);
+        let write_buffers_bytes = cache_bytes.min(WRITE_BUFFERS_BYTES_MAX);
+        Self {
+            cache: Cache::new_lru_cache(cache_bytes),
+            cache_bytes: Mutex::new(cache_bytes),
+            write_buffers: WriteBufferManager::new_write_buffer_manager(write_buffers_bytes, false),
+            write_buffers_bytes,
+        }
+    }
 }
 
 impl Default for RocksDb {
+    /// Returns the engine with the smallest cache and write buffers.
     fn default() -> Self {
-        Self {
-            cache: Cache::new_lru_cache(CACHE_BYTES),
-            cache_bytes: Mutex::new(CACHE_BYTES),
-            write_buffers: WriteBufferManager::new_write_buffer_manager(ALL_WRITE_BUFFERS_BYTES, false),
-        }
+        Self::with_memory(0)
     }
 }
 
@@ -156,7 +165,8 @@ fn database_options(shared: &RocksDb, folder: &Path) -> Result<Options, StorageE
     options.set_max_open_files(OPEN_FILES);
     // Eight shards: the default of 64 is for far more files, and each takes memory.
     options.set_table_cache_num_shard_bits(3);
-    options.set_max_total_wal_size(WAL_BYTES);
+    // Beyond this, the family with the oldest writes is flushed. That bounds the replay at open.
+    options.set_max_total_wal_size(shared.write_buffers_bytes as u64 * 3 / 2);
     // A torn last record was never acknowledged; damage before it was, and must halt the group. Recycled logs would
     // blur the two.
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
@@ -194,7 +204,7 @@ fn family_options(family: Family, shared: &RocksDb) -> Options {
     }
     let mut options = Options::default();
     options.set_block_based_table_factory(&table);
-    options.set_write_buffer_size(WRITE_BUFFER_BYTES);
+    options.set_write_buffer_size(shared.write_buffers_bytes / 4);
     options.set_max_write_buffer_number(2);
     options.set_arena_block_size(ARENA_BLOCK_BYTES);
     options.set_level_compaction_dynamic_level_bytes(true);

@@ -6,7 +6,7 @@ use althing_types::Snapshots;
 use super::changes::Changes;
 use super::disk::Disk;
 use super::local_copy::LocalCopy;
-use super::reader::prefixed;
+use super::reader::{prefixed, snapshots_at};
 use crate::keys;
 use crate::records::{StoredHeader, StoredReceipt};
 use crate::storage::{Batch, Column, StorageError};
@@ -23,6 +23,7 @@ const ROWS_MAX: usize = 20_000;
 pub(super) struct Horizon {
     /// The number of recent blocks to keep on the local disk (`[storage] local_blocks`).
     pub(super) blocks: u64,
+    /// The schedule of snapshots in the genesis.
     pub(super) snapshots: Snapshots,
 }
 
@@ -32,15 +33,15 @@ impl Horizon {
     /// The copy keeps the configured number of recent blocks, and all blocks since the current state snapshot, because
     /// hashing, serving or backing it up needs the values that they replaced. Once a newer snapshot is certified, the
     /// previous one stays readable for `Snapshots::delay` more blocks.
-    fn first_kept(self, head: u64) -> u64 {
-        let snapshots = self.snapshots;
+    fn first_kept(self, disk: &Disk, head: u64) -> Result<u64, StorageError> {
+        let snapshots = snapshots_at(&*disk.storage, head, self.snapshots)?;
         let served = snapshots
             .newest(head.saturating_sub(snapshots.delay()))
             .or_else(|| snapshots.newest(head));
         let base = served.or_else(|| snapshots.pending(head));
-        (head + 1)
+        Ok((head + 1)
             .saturating_sub(self.blocks)
-            .min(base.map_or(u64::MAX, |base| base + 1))
+            .min(base.map_or(u64::MAX, |base| base + 1)))
     }
 
     /// Turns a newly built or uploaded ledger into a local copy, which relies on the external database for all blocks
@@ -53,7 +54,7 @@ impl Horizon {
             binding.floor = head + 1;
             binding.oldest = oldest;
         })?;
-        let kept = self.first_kept(head);
+        let kept = self.first_kept(disk, head)?;
         disk.clear(Column::History, |key| {
             keys::parse_history(key).is_some_and(|(_, height)| height < kept)
         })?;
@@ -63,7 +64,7 @@ impl Horizon {
     /// Drops one batch of old blocks from the local disk, and returns whether more remain to be dropped.
     pub(super) fn prune(self, copy: &LocalCopy, head: u64) -> Result<bool, StorageError> {
         let first = copy.link.disk.binding().oldest;
-        let kept = self.first_kept(head);
+        let kept = self.first_kept(&copy.link.disk, head)?;
         let mut batch = Batch::default();
         let mut height = first;
         while height < kept.min(first + BLOCKS_MAX) && batch.len() < ROWS_MAX {

@@ -26,7 +26,7 @@ use super::link::{Claim, Lineage, Link, fenced, lineage};
 use super::monitor::Monitor;
 use super::move_state::MoveState;
 use super::open_mode::{Facts, OpenMode};
-use super::reader::{StoreReader, head, record};
+use super::reader::{StoreReader, head, record, snapshots_at};
 use super::upload;
 use super::votes::{FoundVotes, StoredVotes, file_error};
 use crate::records::Identity;
@@ -246,10 +246,6 @@ impl Opening<'_> {
         } else {
             head(&*self.local)?.map(|head| head.height)
         };
-        // A ledger from a snapshot cannot be verified until it has the block that marks the snapshot. A successor joins anew instead.
-        let first_state = read_oldest(&link.reader)?.state;
-        let is_unproved =
-            |height: &u64| local.is_none() && self.genesis.snapshots().pending(*height) == Some(first_state);
         let has_identity = link.reader.get(Column::Meta, keys::IDENTITY)?.is_some();
         let stored = head(&link.reader)?.map(|head| head.height);
         let move_state = MoveState::read(&link.reader)?;
@@ -261,9 +257,18 @@ impl Opening<'_> {
                     .into(),
             ));
         }
+        // A ledger from a snapshot cannot be verified until it has the block that commits to the snapshot. A successor
+        // joins anew instead.
+        let first_state = read_oldest(&link.reader)?.state;
+        let is_unproved = match stored {
+            Some(height) if local.is_none() && first_state > 0 => {
+                snapshots_at(&link.reader, height, self.genesis.snapshots())?.pending(height) == Some(first_state)
+            }
+            _ => false,
+        };
         Ok(Facts {
             local,
-            stored: stored.filter(|height| !is_unproved(height)),
+            stored: stored.filter(|_| !is_unproved),
             move_state,
             has_votes: link.reader.seek(Column::Votes, &[], &[])?.is_some(),
             is_leaving: self.is_leaving(),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use alloy_rlp::Decodable;
+use althing_types::Snapshots;
 
 use super::changes::{Changes, state_column};
 use crate::keys;
@@ -146,6 +147,13 @@ pub(super) fn record<T: Decodable>(storage: &dyn Storage, key: &[u8]) -> Result<
 /// Reads the record of the newest block. Returns `None` if block 0 has not been written yet.
 pub(super) fn head(storage: &dyn Storage) -> Result<Option<HeadRecord>, StorageError> {
     record(storage, keys::HEAD)
+}
+
+/// Reads the schedule of snapshots that applies at block `height`. `initial` is that of the genesis.
+pub(super) fn snapshots_at(storage: &dyn Storage, height: u64, initial: Snapshots) -> Result<Snapshots, StorageError> {
+    let header = required(storage, Column::Headers, &keys::height(height))?;
+    let section = records::StoredHeader::read(height, &header)?.section;
+    Ok(section.snapshot_schedule.unwrap_or(initial))
 }
 
 /// Reads a row, and fails with `Corrupt` if it does not exist.

@@ -19,7 +19,7 @@ fn cipher(key: u8) -> Cipher {
 }
 
 fn open(folder: &Path, key: Option<u8>) -> Result<Arc<dyn Storage>, StorageError> {
-    key.map(cipher).map(Engines::encrypted).unwrap_or_default().open(folder)
+    Engines::new(Arc::new(RocksDb::default()), key.map(cipher)).open(folder)
 }
 
 fn put(storage: &dyn Storage, column: Column, key: &[u8], value: &[u8]) {
@@ -123,7 +123,7 @@ fn a_vote_log_keeps_its_records_when_it_becomes_encrypted() {
 
 fn ledger(folder: &Path) -> Result<Ledger, OpenError> {
     let genesis = genesis(StateKind::Storage);
-    let engines = Engines::encrypted(cipher(1));
+    let engines = Engines::new(Arc::new(RocksDb::default()), Some(cipher(1)));
     Ledger::open_or_create(folder, &genesis, &genesis_changes(), node(1), suite(), &engines).map(|it| it.ledger)
 }
 

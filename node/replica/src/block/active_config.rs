@@ -89,6 +89,7 @@ impl ActiveConfig {
                 tx_gas_limit = config.gas,
                 consensus_timeout_ms = config.timeout_ms,
                 heartbeat_ms = config.heartbeat_ms,
+                snapshot_interval = config.snapshot_interval,
                 protocol_version = config.protocol_version,
                 "the system configuration has changed"
             );

@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use althing_crypto::Suite;
 use althing_execution::{
-    BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
-    Stubbed, Versions, beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
+    BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, ParallelReport,
+    PushOutcome, Rules, Stubbed, Versions, beneficiary, carried_recovery, changed_governance, check_recovery,
+    execute_block_on, governance,
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
 use althing_ledger::{Ledger, LedgerError, PreparedState};
@@ -122,6 +123,8 @@ pub struct StageTimes {
     /// The time spent computing the Merkle roots of the transactions and receipts.
     pub roots: f64,
     pub state_root: f64,
+    /// What parallel execution has contributed to the first stage.
+    pub parallel: ParallelReport,
 }
 
 /// Pool transactions that a newly built block could not include.
@@ -301,7 +304,15 @@ impl Assembler {
             self.parallelism.record(report, cpu.seconds(), self.clock.monotonic());
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, proposer, transactions, executed, None)?;
         sealed.seconds = useful;
-        Ok((sealed, exclusions, StageTimes { execute, ..times }))
+        Ok((
+            sealed,
+            exclusions,
+            StageTimes {
+                execute,
+                parallel: report,
+                ..times
+            },
+        ))
     }
 
     /// Executes `block` on the ledger's head and checks that its header matches the result. `recovered` holds the
@@ -349,7 +360,14 @@ impl Assembler {
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, &proposer, recovered, executed, root)?;
         sealed.seconds = useful;
         match difference(&sealed.block, block) {
-            None => Ok((sealed, StageTimes { execute, ..times })),
+            None => Ok((
+                sealed,
+                StageTimes {
+                    execute,
+                    parallel: report,
+                    ..times
+                },
+            )),
             Some(field) => Err(invalid(field)),
         }
     }
@@ -388,6 +406,9 @@ impl Assembler {
             prepared.state_root(),
             transactions_root,
         );
+        let snapshots = ledger
+            .snapshots()
+            .next(parent.height + 1, self.active_config.config().snapshot_interval);
         let section = Section {
             protocol_version,
             unix_ms,
@@ -397,6 +418,7 @@ impl Assembler {
             proof_roots: Some(roots.proofs),
             totals: ledger.next_totals(&executed.receipts),
             snapshot: prepared.snapshot(),
+            snapshot_schedule: (snapshots != ledger.genesis().snapshots()).then_some(snapshots),
         };
         let header = Header {
             parent_hash: parent.hash,
@@ -440,9 +462,9 @@ impl Assembler {
         Ok((
             sealed,
             StageTimes {
-                execute: 0.0,
                 roots: roots.seconds,
                 state_root,
+                ..StageTimes::default()
             },
         ))
     }

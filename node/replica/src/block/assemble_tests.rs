@@ -593,7 +593,7 @@ fn client_is_charged_for_the_time_of_its_speculation() {
     thread_local!(static SECONDS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) });
     let clock = || std::time::Duration::from_secs(SECONDS.replace(SECONDS.get() + 1));
     let fixture = Fixture::new();
-    let workers = Box::leak(Box::new(Workers::new(2, clock).unwrap()));
+    let workers = Box::leak(Box::new(Workers::new(2, clock).unwrap().eager()));
     let assembler = new_assembler(&fixture.ledger).with_parallelism(Parallelism::on(Some(workers)));
     let waiting = (0..30).map(|id| (Origin::client(1), call(id, b""))).collect();
     let offer = Offer::new(waiting, [(Origin::client(1), 900_000)].into());

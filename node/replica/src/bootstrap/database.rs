@@ -88,7 +88,7 @@ impl Database<'_> {
     fn leave(&self, claimed: Claimed<'_>) -> Result<(), HaltReason> {
         let target = self.folders().staging()?;
         if let Some(stored) = claimed.stored().map_err(|error| self.failed(error))? {
-            if self.spec.genesis.snapshots().pending(stored.head().height) == Some(stored.oldest().state)
+            if stored.snapshots().pending(stored.head().height) == Some(stored.oldest().state)
                 && stored.oldest().receipt > 1
             {
                 let why = "the ledger cannot leave the database before it has the block with its snapshot commitment; set the engine back until the node is in sync";

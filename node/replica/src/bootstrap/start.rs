@@ -8,7 +8,7 @@ use althing_consensus::{ConsensusStatus, Head, Record};
 use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_ledger::storage::Engine;
-use althing_replication::gossip::GossipEvent;
+use althing_replication::gossip::{Carried, GossipEvent};
 use althing_types::NodeId;
 use althing_types::config::{Available, LedgerSource};
 use althing_types::events::GroupEvent;
@@ -82,7 +82,7 @@ impl OpenReplica {
         context.spawn(TaskKind::Consensus, || driver)?;
         let sync = SyncTask::new(shared(), queues.sync, Liveness::new(shared(), key));
         context.spawn(TaskKind::Sync, || sync)?;
-        let gossip = GossipTask::new(shared(), queues.gossip);
+        let gossip = GossipTask::new(shared(), queues.gossip, env.verifiers);
         context.spawn(TaskKind::Gossip, || gossip)?;
         if context.pruning.is_on() {
             let pruned = shared();
@@ -241,10 +241,15 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
 
 fn on_entered(driver: Queue<DriverEvent>, gossip: Queue<GossipEvent>, host: Arc<dyn Host>) -> OnEntered {
     Box::new(move |transactions, origin| {
-        let hashes = transactions.iter().map(|recovered| recovered.transaction.hash());
+        let hashes = transactions
+            .iter()
+            .map(|admitted| admitted.recovered.transaction.hash());
         host.publish(&mut hashes.map(GroupEvent::Pending));
         if origin.is_ours() {
-            let all = transactions.iter().map(|recovered| carried(origin, recovered));
+            let all = transactions.iter().map(|admitted| Carried {
+                hint: admitted.hint.clone(),
+                ..carried(origin, &admitted.recovered)
+            });
             gossip.send(GossipEvent::Submitted(all.collect()));
         }
         // Safe to drop if the queue is full: a consensus task that is awake checks the pool twice a second.

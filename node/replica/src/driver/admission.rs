@@ -34,7 +34,8 @@ impl Driver {
         let verified = self.admit(peer, payload, admitted);
         self.context.metrics.stage("consensus_verify", cpu.seconds());
         match verified {
-            Ok((verified, signed)) => {
+            Ok(None) => Ok(()),
+            Ok(Some((verified, signed))) => {
                 // Check before the consensus sees the message: a relayed certificate can advance it to a height at
                 // which the lost votes were cast.
                 self.detect_lost_votes(signed)?;
@@ -72,18 +73,21 @@ impl Driver {
     }
 
     /// Decodes and verifies a peer's message. Returns the message, and the greatest height for which it contains a
-    /// signature by this node, if any.
+    /// signature by this node, if any. Returns `None` for a message that the consensus no longer needs.
     fn admit(
         &mut self,
         peer: &NodeId,
         payload: &Bytes,
         admitted: Option<BlockRole>,
-    ) -> Result<(Verified, Option<u64>), MessageRefusal> {
+    ) -> Result<Option<(Verified, Option<u64>)>, MessageRefusal> {
         let context = &self.context;
         let (recovery, payload) = open_envelope(payload);
         let message = context.protocol.read_message(&payload, self.limits())?;
         if message.signer().is_some_and(|signer| signer != *peer) {
             return Err(MessageRefusal::Relayed);
+        }
+        if self.consensus.is_redundant(&*message) {
+            return Ok(None);
         }
         let sealers = self.next_sealers();
         if message.foreign_signatures(&sealers) > FOREIGN_SIGNATURES_MAX {
@@ -92,7 +96,7 @@ impl Driver {
         let signed = message.height_signed_by(&context.own);
         let Some(role) = message.block_role() else {
             let verified = message.verify(recovery, &|_: &Bytes| None, context.suite.as_ref(), self.domains)?;
-            return Ok((verified, signed));
+            return Ok(Some((verified, signed)));
         };
         let debtor = Debtor { peer: *peer, role };
         let now_ms = context.clock.monotonic_ms();
@@ -115,6 +119,6 @@ impl Driver {
             .get()
             .filter(|_| !verified.as_ref().is_err_and(MessageRefusal::is_malice));
         self.block_debts.charge(debtor, hash, micros.get(), now_ms);
-        Ok((verified?, signed))
+        Ok(Some((verified?, signed)))
     }
 }

@@ -50,6 +50,9 @@ pub trait Metrics: Debug + Send + Sync {
     /// (`misses`).
     fn compact(&self, hits: usize, misses: usize) {}
 
+    /// Counts the transactions of a block that were executed speculatively, by whether their result was used.
+    fn speculated(&self, kept: usize, discarded: usize) {}
+
     /// Records that a sealer has signed two conflicting messages.
     fn evidence(&self, evidence: &Evidence) {}
 

@@ -33,6 +33,8 @@ pub struct Environment {
     pub versions: Versions,
     /// The threads for parallel execution. Without them, transactions run one after another.
     pub workers: Option<&'static Workers>,
+    /// The threads that verify the signatures of peers' transactions. Without them, the gossip task does.
+    pub verifiers: Option<&'static rayon::ThreadPool>,
     pub clock: Arc<dyn Clock>,
     pub metrics: Arc<dyn Metrics>,
 }

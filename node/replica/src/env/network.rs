@@ -80,4 +80,7 @@ pub trait Inbox: Send + Sync {
     /// Passes the next message and its sender to `handle`, or returns `false` if the inbox is empty. The time that
     /// `handle` takes is charged to the sender, so that peers share the processing time fairly.
     fn serve(&self, handle: &mut dyn FnMut(&NodeId, &Bytes)) -> bool;
+
+    /// Charges a sender for work on its messages that was done after [`Inbox::serve`] had returned.
+    fn charge(&self, peer: &NodeId, cost: Duration);
 }

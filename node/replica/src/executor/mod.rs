@@ -13,6 +13,7 @@ use std::sync::atomic::AtomicBool;
 
 use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Slot};
 use althing_ledger::BlockCommit;
+use althing_replication::gossip::GossipEvent;
 use althing_types::events::GroupEvent;
 use althing_types::{B256, Block, CommitCertificate, RecoveredTransaction};
 use tracing::{debug, info, warn};
@@ -139,6 +140,7 @@ impl Executor {
         if offered.is_empty() && !may_be_empty && first.is_none() {
             return self.notify(DriverEvent::Built { slot, built: None });
         }
+        context.gossip.send(GossipEvent::Building);
         let wall_ms = context.clock.unix_ms();
         let built = context
             .assembler
@@ -389,5 +391,6 @@ impl Executor {
         metrics.stage("execute", times.execute);
         metrics.stage("roots", times.roots);
         metrics.stage("state_root", times.state_root);
+        metrics.speculated(times.parallel.adopted, times.parallel.discarded);
     }
 }

@@ -139,10 +139,9 @@ impl Joiner<'_> {
     ///
     /// Fails if the source has neither a suitable snapshot nor block 1.
     pub fn first_state(&self, last: u64) -> Result<u64, JoinError> {
-        let genesis = &self.spec.genesis;
         let first_block = *self.source.heights().start();
         let (oldest, newest) = self.source.states().into_inner();
-        let committed_base = genesis.snapshots().newest(last).unwrap_or(0);
+        let committed_base = self.newest_snapshot(last)?;
         let base = match self.scope {
             Scope::AllStates if first_block == 1 => 0,
             Scope::Recent | Scope::AllBlocks | Scope::AllStates => committed_base.min(newest),
@@ -152,7 +151,7 @@ impl Joiner<'_> {
                 } else {
                     oldest
                 };
-                lowest.min(committed_base).next_multiple_of(genesis.snapshot_interval)
+                self.first_snapshot(lowest, committed_base)?
             }
         };
         if base >= oldest && Snapshots::first_block(base) >= first_block {
@@ -163,6 +162,38 @@ impl Joiner<'_> {
             Err(JoinError::refused(format!(
                 "it begins at block {first_block}, and has no snapshot that is certified by block {last}"
             )))
+        }
+    }
+
+    /// Returns the height of the newest snapshot that a block up to `last` commits to, or 0 if there is none.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source lacks block `last`, or cannot be read.
+    pub fn newest_snapshot(&self, last: u64) -> Result<u64, JoinError> {
+        Ok(self.snapshots_at(last)?.newest(last).unwrap_or(0))
+    }
+
+    /// Returns the height of an early snapshot from `lowest` on, and at most `newest`. The genesis counts as one.
+    fn first_snapshot(&self, lowest: u64, newest: u64) -> Result<u64, JoinError> {
+        let mut height = lowest;
+        while (1..newest).contains(&height) {
+            let snapshots = self.snapshots_at(height)?;
+            if snapshots.is_at(height) {
+                break;
+            }
+            height = snapshots.after(height);
+        }
+        Ok(height.min(newest))
+    }
+
+    /// Returns the schedule of snapshots that the source claims for a height. The commitment to a snapshot confirms it.
+    fn snapshots_at(&self, height: u64) -> Result<Snapshots, JoinError> {
+        // No vote changes the schedule before the first snapshot.
+        let initial = self.spec.genesis.snapshots();
+        match initial.newest(height) {
+            None => Ok(initial),
+            Some(_) => Ok(self.spec.genesis.snapshots_at(&self.block(height)?.section)),
         }
     }
 
@@ -278,7 +309,7 @@ impl Joiner<'_> {
     }
 
     fn load_snapshot(&self, base: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<(), JoinError> {
-        let commitment_height = base + self.spec.genesis.snapshots().delay();
+        let commitment_height = base.saturating_add(self.snapshots_at(base)?.delay());
         let mut sealer_history = SealerHistory::new(self.trust(), self.spec.genesis.sealers.clone());
         for encoded in self.source.changes()? {
             let change: Change = alloy_rlp::decode_exact(encoded).map_err(JoinError::refused)?;

@@ -112,9 +112,7 @@ fn on_disk(error: impl Display) -> Break {
 async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(), Break> {
     let context = Arc::clone(&fetch.context);
     let began = fetch.context.clock.monotonic();
-    let height = choice
-        .commitment_height
-        .saturating_sub(context.ledger.genesis().snapshots().delay());
+    let height = choice.height;
     info!(height, "this node joins from the snapshot of block {height}");
     let storage = folders.staging().map_err(on_disk)?;
     let mut builder = Builder::new(

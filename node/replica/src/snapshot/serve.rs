@@ -104,8 +104,7 @@ impl Server {
     }
 
     fn newest(&self) -> Option<u64> {
-        let ledger = &self.context.ledger;
-        ledger.genesis().snapshots().newest(ledger.head().height)
+        self.context.ledger.newest_snapshot()
     }
 
     /// Forgets the joining members that have caught up, have left or use an outdated snapshot. Also collects a newly
@@ -114,10 +113,7 @@ impl Server {
         let view = self.context.view.load();
         let newest = self.newest().unwrap_or(0);
         let ledger = &self.context.ledger;
-        let recent = ledger
-            .head()
-            .height
-            .saturating_sub(ledger.genesis().snapshots().delay());
+        let recent = ledger.head().height.saturating_sub(ledger.snapshots().delay());
         self.visits.retain(|peer, visit| {
             let status = view.peers.iter().find(|(other, _)| other == peer);
             if status.is_some() {
@@ -205,7 +201,7 @@ impl Server {
         let newest = self.newest()?;
         let known = self.visits.get(&peer).map(|visit| visit.base);
         let ledger = &self.context.ledger;
-        if !(ledger.oldest().state..=newest).contains(&base) || !ledger.genesis().snapshots().is_at(base) {
+        if !(ledger.oldest().state..=newest).contains(&base) || !matches!(ledger.commitment_height(base), Ok(Some(_))) {
             return None;
         }
         if !is_served(ledger, base, self.context.clock.unix_ms()) {
@@ -238,13 +234,13 @@ impl Server {
 
 fn is_served(ledger: &Ledger, base: u64, unix_ms: u64) -> bool {
     let time_of = |height| Some(ledger.header(height).ok()??.section.unix_ms);
-    is_recent(ledger.genesis().snapshot_interval, base, unix_ms, time_of)
+    is_recent(ledger.snapshots(), base, unix_ms, time_of)
 }
 
 /// Returns whether the snapshot at height `base` is recent enough to serve: its successor is not certified yet, or was
 /// certified less than `OUTDATED_MS` ago. `time_of` returns a block's timestamp, or `None` above the head.
-fn is_recent(interval: u64, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
-    let next_commitment = base + interval + Snapshots::every(interval).delay();
+fn is_recent(snapshots: Snapshots, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
+    let next_commitment = snapshots.after(base) + snapshots.delay();
     time_of(next_commitment).is_none_or(|committed_ms| unix_ms.saturating_sub(committed_ms) < OUTDATED_MS)
 }
 
@@ -254,7 +250,9 @@ mod tests {
 
     #[test]
     fn a_snapshot_is_served_until_a_day_after_the_next_commitment() {
-        let served = |unix_ms| [100, 200].map(|base| is_recent(100, base, unix_ms, |at| (at <= 319).then_some(at)));
+        let served = |unix_ms| {
+            [100, 200].map(|base| is_recent(Snapshots::every(100), base, unix_ms, |at| (at <= 319).then_some(at)))
+        };
         assert_eq!(served(219 + OUTDATED_MS), [true, true]);
         assert_eq!(served(220 + OUTDATED_MS), [false, true]);
         assert_eq!(served(u64::MAX), [false, true]);

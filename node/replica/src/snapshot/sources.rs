@@ -12,8 +12,8 @@ use crate::join::source::{certified, encoded_change, whole_block};
 pub(super) type Read = Result<Option<Vec<u8>>, LedgerError>;
 
 pub(super) fn offer(ledger: &Ledger, base: u64) -> Read {
-    let committing = certified(ledger, base + ledger.genesis().snapshots().delay())?;
-    Ok(committing.map(alloy_rlp::encode))
+    let committing = ledger.commitment_height(base)?.map(|height| certified(ledger, height));
+    Ok(committing.transpose()?.flatten().map(alloy_rlp::encode))
 }
 
 pub(super) fn changes(ledger: &Ledger, after: u64) -> Read {

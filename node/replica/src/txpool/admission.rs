@@ -7,6 +7,7 @@ use alloy_consensus::Transaction as _;
 use althing_crypto::Suite;
 use althing_execution::{
     ChainIds, InvalidReason, Rules, SenderError, calls_recover, check_stateless, is_replay_protected, recover,
+    signed_digest,
 };
 use althing_types::transaction::Envelope;
 use althing_types::{Bytes, DecodeError, RecoveredTransaction, Transaction, U256};
@@ -104,6 +105,21 @@ impl PoolError {
     }
 }
 
+/// A transaction that has passed all checks of [`Admission`].
+#[derive(Clone, Debug)]
+pub struct Admitted {
+    pub recovered: RecoveredTransaction,
+    /// The hint with which peers can verify the signature in a batch. It is empty unless this node has just computed it.
+    pub hint: Bytes,
+}
+
+impl From<RecoveredTransaction> for Admitted {
+    fn from(recovered: RecoveredTransaction) -> Self {
+        let hint = Bytes::new();
+        Self { recovered, hint }
+    }
+}
+
 /// Validates transactions against a group's rules before they enter the pool.
 #[derive(Debug)]
 pub struct Admission {
@@ -130,7 +146,16 @@ impl Admission {
     /// # Errors
     ///
     /// Fails if the transaction is malformed, has an invalid signature, or breaks a rule of the group or the pool.
-    pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<RecoveredTransaction, PoolError> {
+    pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<Admitted, PoolError> {
+        let transaction = self.check(raw, origin)?;
+        match self.senders.get(&transaction.hash()) {
+            Some(sender) => Ok(RecoveredTransaction { transaction, sender }.into()),
+            None => Ok(self.recover_with_hint(transaction)?),
+        }
+    }
+
+    /// Decodes a transaction and validates everything but its signature.
+    pub(crate) fn check(&self, raw: Bytes, origin: Origin) -> Result<Arc<Transaction>, PoolError> {
         let transaction = Transaction::decode(raw, self.suite.hash_fn())?;
         let config = self.active_config.config();
         // Under an unknown version the group has halted, and nothing in the pool is executed.
@@ -157,7 +182,16 @@ impl Admission {
             }
             Envelope::Fisco(fisco) => self.used.check_limit(fisco, 0)?,
         }
-        Ok(self.sender(Arc::new(transaction))?)
+        Ok(Arc::new(transaction))
+    }
+
+    /// Verifies a signature even if its sender is cached, and returns the transaction with its sender and hint.
+    pub(super) fn recover_with_hint(&self, transaction: Arc<Transaction>) -> Result<Admitted, SenderError> {
+        let (digest, signature) = signed_digest(self.suite.as_ref(), self.ids.evm, &transaction)?;
+        let (sender, hint) = self.suite.recover_account_with_hint(&digest, &signature)?;
+        let recovered = RecoveredTransaction { transaction, sender };
+        self.senders.insert(&recovered);
+        Ok(Admitted { recovered, hint })
     }
 
     /// Returns the transaction with its sender, recovering the sender from the signature unless it is cached.

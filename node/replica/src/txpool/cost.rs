@@ -64,6 +64,7 @@ mod tests {
             gas: 300_000_000,
             timeout_ms: 3_000,
             heartbeat_ms: 0,
+            snapshot_interval: 10_000,
         };
         let room = |time, work, bytes| Cost::new(time, work, bytes, &limits).room;
         assert_eq!(room(10, 21_000, 100), BLOCK / 1000, "one of a thousand");

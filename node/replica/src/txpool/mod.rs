@@ -17,6 +17,7 @@ mod account;
 mod admission;
 mod cost;
 mod exemption;
+mod forwarded;
 mod limits;
 mod offer;
 mod pool;
@@ -31,8 +32,9 @@ mod standstill;
 mod taken;
 
 pub use account::Slot;
-pub use admission::{Admission, PoolError};
+pub use admission::{Admission, Admitted, PoolError};
 pub use cost::{Cost, costs_of};
+pub(crate) use forwarded::{Forwarded, Verdict, Verifier};
 pub use limits::PoolLimits;
 pub(crate) use limits::SENDER_BYTES;
 pub use offer::Offer;

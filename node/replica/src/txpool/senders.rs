@@ -34,12 +34,21 @@ impl Senders {
         recover: impl FnOnce(Arc<Transaction>) -> Result<RecoveredTransaction, E>,
     ) -> Result<RecoveredTransaction, E> {
         let hash = transaction.hash();
-        if let Some(sender) = self.0.lock().get(&hash) {
+        if let Some(sender) = self.get(&hash) {
             return Ok(RecoveredTransaction { transaction, sender });
         }
         let recovered = recover(transaction)?;
-        self.0.lock().insert(hash, recovered.sender);
+        self.insert(&recovered);
         Ok(recovered)
+    }
+
+    pub(super) fn get(&self, hash: &B256) -> Option<Address> {
+        self.0.lock().get(hash)
+    }
+
+    /// Remembers the sender of a transaction whose signature has been verified.
+    pub(super) fn insert(&self, recovered: &RecoveredTransaction) {
+        self.0.lock().insert(recovered.transaction.hash(), recovered.sender);
     }
 }
 

@@ -10,7 +10,7 @@ use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateReader, Tra
 use parking_lot::{Mutex, MutexGuard};
 use rayon::prelude::*;
 
-use super::admission::{Admission, PoolError};
+use super::admission::{Admission, Admitted, PoolError};
 use super::cost::Cost;
 use super::exemption::{Allowances, has_form_of_a_node};
 use super::limits::PoolLimits;
@@ -21,7 +21,7 @@ use super::taken::Taken;
 use crate::env::{Clock, Metrics};
 
 /// A callback that receives the transactions that have just entered the pool. It runs outside the pool's lock.
-pub type OnEntered = Box<dyn Fn(&[RecoveredTransaction], Origin) + Send + Sync>;
+pub type OnEntered = Box<dyn Fn(&[Admitted], Origin) + Send + Sync>;
 
 /// The thread-safe transaction pool of one group, shared by the RPC server and the replica's tasks.
 pub struct TxPool {
@@ -70,8 +70,14 @@ impl TxPool {
     /// This method blocks, so it must not run on an async thread. It avoids the rayon pool, where a flood would delay
     /// block verification.
     pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
-        let admitted = raw.into_iter().map(|bytes| self.admit(bytes, origin)).collect();
+        let cpu = self.clock.cpu_timer();
+        let admitted = raw.into_iter().map(|raw| self.admission.admit(raw, origin)).collect();
+        self.metrics.stage("admit", cpu.seconds());
         self.insert(admitted, origin, ledger)
+    }
+
+    pub(crate) const fn admission(&self) -> &Admission {
+        &self.admission
     }
 
     /// Checks validated transactions against the chain state and inserts them. Returns the hash or the error of each.
@@ -81,7 +87,7 @@ impl TxPool {
     /// was inserted after that report.
     pub(crate) fn insert(
         &self,
-        admitted: Vec<Result<RecoveredTransaction, PoolError>>,
+        admitted: Vec<Result<Admitted, PoolError>>,
         origin: Origin,
         ledger: &Ledger,
     ) -> Vec<Result<B256, PoolError>> {
@@ -94,7 +100,7 @@ impl TxPool {
         let answers = admitted
             .into_iter()
             .map(|admitted| {
-                let recovered = admitted?;
+                let Admitted { recovered, hint } = admitted?;
                 let hash = recovered.transaction.hash();
                 let denied = |from_node| {
                     let denied = permission.clone().and_then(|it| it.check(&recovered, from_node));
@@ -116,7 +122,7 @@ impl TxPool {
                     .check_room(&recovered.transaction, || pool.before(origin))?;
                 let nonce = self.account_nonce(&pool, &recovered, &state)?;
                 pool.insert(recovered.clone(), origin, nonce, now_ms)?;
-                entered.push(recovered);
+                entered.push(Admitted { recovered, hint });
                 Ok(hash)
             })
             .collect();
@@ -131,13 +137,6 @@ impl TxPool {
         let mut pool = self.pool.lock();
         pool.set_now(self.clock.monotonic_ms());
         pool
-    }
-
-    fn admit(&self, raw: Bytes, origin: Origin) -> Result<RecoveredTransaction, PoolError> {
-        let cpu = self.clock.cpu_timer();
-        let admitted = self.admission.admit(raw, origin);
-        self.metrics.stage("admit", cpu.seconds());
-        admitted
     }
 
     fn account_nonce(

@@ -74,6 +74,7 @@ impl Pair {
                 genesis: None,
                 proof_roots: None,
                 totals: None,
+                snapshot_schedule: None,
                 snapshot: None,
             },
             transactions: transactions.to_vec(),

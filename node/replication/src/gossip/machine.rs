@@ -12,6 +12,11 @@ use super::{Carried, Frame, GossipHost, Wanted, decode, decode_hashes};
 use crate::CONGESTED_BYTES;
 use crate::throttle::{Throttle, ThrottledQueue};
 
+/// The interval at which a busy node sends the transactions of its clients. A frame costs every member more than a
+/// transaction in it does, so those that arrive one by one are combined.
+const PUSH_MS: u64 = 20;
+/// The number of pushes that may follow each other without that interval, so that a quiet group adds no delay.
+const PUSHES_AT_ONCE: u64 = 8;
 /// The interval at which the hashes of pending transactions are announced to peers.
 const ANNOUNCE_MS: u64 = 2_000;
 /// The age at which a transaction of this node's clients is announced, in case a peer missed it.
@@ -36,6 +41,8 @@ pub enum GossipEvent {
     Connected(NodeId),
     /// These transactions of this node's clients have entered the pool.
     Submitted(Vec<Carried>),
+    /// This node is building a block. The other sealers need its transactions now, so none may be held back.
+    Building,
     /// The answer to [`GossipOutput::Admit`]: the peer's transactions that were new and have entered the pool. Only
     /// these are forwarded, so no transaction can loop, and a client that exceeds its share of the pool loads no
     /// further link.
@@ -64,6 +71,12 @@ pub struct Gossip {
     /// The ledger's height at the last periodic announcement, and the number of announcements so far, which rotates the
     /// recipient.
     announced: (u64, usize),
+    /// The number of transactions from which a push includes their hints.
+    hinted_min: usize,
+    /// The transactions of this node's clients that wait for the next push.
+    held: Vec<Carried>,
+    /// The time at which the pushes so far would end if they had been [`PUSH_MS`] apart.
+    pushed_until_ms: u64,
     hashes: Throttle<(NodeId, Purpose)>,
     /// Peers that have connected and wait for this node to announce the hashes of its pending transactions.
     newcomers: ThrottledQueue<NodeId>,
@@ -71,13 +84,18 @@ pub struct Gossip {
 }
 
 impl Gossip {
-    /// Creates the gossip state machine of the node `own`.
-    pub const fn new(own: NodeId) -> Self {
+    /// Creates the gossip state machine of the node `own`. `batch_min` is the number of signatures from which verifying
+    /// them together pays.
+    pub const fn new(own: NodeId, batch_min: usize) -> Self {
         Self {
             own,
+            // A receiver combines the frames of a few peers. With still fewer transactions, it would not use the hints.
+            hinted_min: batch_min / 4,
             // Announce at once, because the pool may have been restored from its file.
             announce_ms: Some(0),
             announced: (0, 0),
+            held: Vec::new(),
+            pushed_until_ms: 0,
             hashes: Throttle::new(HASHES_PAUSE_MS),
             newcomers: ThrottledQueue::new(POOL_PAUSE_MS),
             out: Vec::new(),
@@ -85,24 +103,35 @@ impl Gossip {
     }
 
     /// Returns when the host must send [`GossipEvent::Wake`], or `None` in an idle group.
-    pub const fn wake_ms(&self) -> Option<u64> {
-        self.announce_ms
+    pub fn wake_ms(&self) -> Option<u64> {
+        self.announce_ms.into_iter().chain(self.push_ms()).min()
+    }
+
+    /// Returns when the held transactions may be sent, or `None` if there are none.
+    fn push_ms(&self) -> Option<u64> {
+        let at_ms = self.pushed_until_ms.saturating_sub((PUSHES_AT_ONCE - 1) * PUSH_MS);
+        (!self.held.is_empty()).then_some(at_ms)
     }
 
     /// Handles a local event, and returns the actions that follow from it together with any announcements that are due.
     pub fn step(&mut self, now_ms: u64, host: &dyn GossipHost, event: GossipEvent) -> Vec<GossipOutput> {
-        if !matches!(event, GossipEvent::Wake) {
+        if !matches!(event, GossipEvent::Wake | GossipEvent::Building) {
             self.announce_ms.get_or_insert(now_ms + ANNOUNCE_MS);
         }
         match event {
             GossipEvent::Wake => {}
             GossipEvent::Connected(peer) => self.newcomers.push(peer),
-            GossipEvent::Submitted(transactions) => self.push(host, &transactions),
+            GossipEvent::Submitted(transactions) => self.held.extend(transactions),
+            GossipEvent::Building => self.push(host),
             GossipEvent::Admitted {
                 peer,
                 wanted,
                 transactions,
             } => self.pass_on(host, &peer, wanted, transactions),
+        }
+        if self.push_ms().is_some_and(|at_ms| at_ms <= now_ms) {
+            self.pushed_until_ms = self.pushed_until_ms.max(now_ms) + PUSH_MS;
+            self.push(host);
         }
         let newcomers: Vec<NodeId> = self.newcomers.take_due(now_ms).collect();
         if !newcomers.is_empty() {
@@ -155,15 +184,33 @@ impl Gossip {
         Ok(std::mem::take(&mut self.out))
     }
 
-    fn push(&mut self, host: &dyn GossipHost, transactions: &[Carried]) {
-        match host.uplink() {
-            None => self.send_frames(&[To::All], Wanted::NONE, transactions),
-            Some(uplink) => {
-                let members = host.members();
-                let rest = self.unreached(host, &members, Wanted::ALL);
-                self.spread(&members, Some((uplink, rest)), transactions);
-            }
+    /// Sends the held transactions to all members. A peer whose line is congested gets them without their hints, which
+    /// save processor time at the price of bytes.
+    fn push(&mut self, host: &dyn GossipHost) {
+        let mut transactions = std::mem::take(&mut self.held);
+        if transactions.is_empty() {
+            return;
         }
+        if transactions.len() < self.hinted_min {
+            drop_hints(&mut transactions);
+        }
+        let members = host.members();
+        let uplink = host
+            .uplink()
+            .map(|uplink| (uplink, self.unreached(host, &members, Wanted::ALL)));
+        let (congested, free): (Vec<NodeId>, Vec<NodeId>) = members
+            .iter()
+            .partition(|peer| host.queued_bytes(peer) > CONGESTED_BYTES);
+        if uplink.is_none() && congested.is_empty() {
+            return self.send_frames(&[To::All], Wanted::NONE, &transactions);
+        }
+        self.spread(&free, uplink.filter(|(it, _)| !congested.contains(it)), &transactions);
+        drop_hints(&mut transactions);
+        self.spread(
+            &congested,
+            uplink.filter(|(it, _)| congested.contains(it)),
+            &transactions,
+        );
     }
 
     /// Forwards an observer's transactions to the sealers in `wanted`. If this node is an observer too, it asks its own
@@ -204,6 +251,9 @@ impl Gossip {
     }
 
     fn send_frames(&mut self, recipients: &[To], wanted: Wanted, transactions: &[Carried]) {
+        if recipients.is_empty() {
+            return;
+        }
         for frame in frames(transactions) {
             let message = encode(frame, wanted);
             recipients.iter().for_each(|to| self.send(*to, message.clone()));
@@ -253,6 +303,10 @@ impl Gossip {
     }
 }
 
+fn drop_hints(transactions: &mut [Carried]) {
+    transactions.iter_mut().for_each(|carried| carried.hint = Bytes::new());
+}
+
 /// Decodes a list of transaction hashes and removes duplicates, each of which would cause its transaction to be sent
 /// again. The order is kept, because it is that of the nonces.
 fn distinct_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
@@ -271,6 +325,9 @@ mod tests {
     /// A sealer of four with one transaction that keeps waiting, at this height.
     struct Backlog(u64);
 
+    /// The height at which the line to node 4 is congested.
+    const CONGESTED: u64 = 99;
+
     fn node(byte: u8) -> NodeId {
         NodeId::new([byte; 64])
     }
@@ -288,8 +345,8 @@ mod tests {
         fn uplink(&self) -> Option<NodeId> {
             None
         }
-        fn queued_bytes(&self, _: &NodeId) -> usize {
-            0
+        fn queued_bytes(&self, peer: &NodeId) -> usize {
+            usize::from(self.0 == CONGESTED && *peer == node(4)) * 2 * CONGESTED_BYTES
         }
         fn is_pool_empty(&self) -> bool {
             false
@@ -302,8 +359,56 @@ mod tests {
         }
         fn requested(&self, hashes: &[B256], _: usize) -> Vec<Carried> {
             let raws = hashes.iter().map(|hash| Bytes::from(hash.0));
-            raws.map(|raw| Carried { client: 0, raw }).collect()
+            raws.map(|raw| Carried::new(0, raw)).collect()
         }
+    }
+
+    fn submitted() -> GossipEvent {
+        let hint = Bytes::from_static(b"hint");
+        GossipEvent::Submitted(vec![Carried {
+            hint,
+            ..Carried::new(1, Bytes::from_static(b"raw"))
+        }])
+    }
+
+    /// The frames of transactions among `outputs`.
+    fn pushed(outputs: Vec<GossipOutput>) -> Vec<(To, Vec<Carried>)> {
+        let frame = |output| match output {
+            GossipOutput::Send { to, message } => {
+                let batches = decode(&message).ok()?.batches.into_iter();
+                Some((to, batches.flat_map(|batch| batch.into_carried()).collect()))
+            }
+            GossipOutput::Admit { .. } => None,
+        };
+        outputs.into_iter().filter_map(frame).collect()
+    }
+
+    #[test]
+    fn only_a_busy_node_combines_transactions_and_a_new_block_releases_them() {
+        let mut gossip = Gossip::new(node(2), 4);
+        let mut count = |now_ms, event| {
+            let frames = pushed(gossip.step(now_ms, &Backlog(1), event));
+            (frames.iter().map(|(_, all)| all.len()).sum::<usize>(), gossip.wake_ms())
+        };
+        let counts: Vec<usize> = (0..11).map(|_| count(1_000, submitted()).0).collect();
+        assert_eq!(counts, [1, 1, 1, 1, 1, 1, 1, 1, 0, 0, 0]);
+        assert_eq!(count(1_019, GossipEvent::Wake), (0, Some(1_020)));
+        assert_eq!(count(1_020, GossipEvent::Wake).0, 3);
+        assert_eq!(count(1_021, submitted()).0, 0);
+        assert_eq!(count(1_022, GossipEvent::Building).0, 1);
+        assert_eq!(count(1_500, submitted()).0, 1);
+    }
+
+    #[test]
+    fn hints_are_left_out_for_a_congested_peer_and_for_few_transactions() {
+        let few = pushed(Gossip::new(node(2), 8).step(0, &Backlog(1), submitted()));
+        assert!(few[0].1[0].hint.is_empty());
+        let frames = pushed(Gossip::new(node(2), 4).step(0, &Backlog(CONGESTED), submitted()));
+        let hints: Vec<_> = frames.iter().map(|(to, all)| (*to, all[0].hint.len())).collect();
+        assert_eq!(
+            hints,
+            [(1, 4), (3, 4), (4, 0)].map(|(peer, bytes)| (To::One(node(peer)), bytes))
+        );
     }
 
     #[test]
@@ -315,7 +420,9 @@ mod tests {
             (Purpose::Request, encode(&Backlog(1).requested(&once, 0), Wanted::NONE)),
         ] {
             let payload = encode_hashes(purpose, &repeated);
-            let outputs = Gossip::new(node(2)).receive(0, &Backlog(1), node(1), &payload).unwrap();
+            let outputs = Gossip::new(node(2), 4)
+                .receive(0, &Backlog(1), node(1), &payload)
+                .unwrap();
             assert!(
                 matches!(&outputs[..], [GossipOutput::Send { message, .. }] if *message == expected),
                 "{outputs:?}"
@@ -325,7 +432,7 @@ mod tests {
 
     #[test]
     fn backlog_goes_to_one_sealer_in_turn_until_blocks_stop() {
-        let mut gossip = Gossip::new(node(2));
+        let mut gossip = Gossip::new(node(2), 4);
         let mut now_ms = 0;
         let told = [1, 2, 3, 3].map(|height| {
             now_ms += ANNOUNCE_MS;

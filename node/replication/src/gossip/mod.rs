@@ -1,6 +1,6 @@
 //! Transaction gossip within a group.
 //!
-//! A node sends each transaction of its clients to every connected member, immediately and once. An observer that does
+//! A node sends each transaction of its clients to every connected member, once. An observer that does
 //! not reach all sealers asks one member, its *uplink*, to forward it. Transactions that remain pending are announced
 //! by hash, and a member requests the ones that it lacks, as in Ethereum's eth/68.
 

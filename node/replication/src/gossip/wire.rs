@@ -8,11 +8,12 @@ use althing_types::{B256, Bytes, DecodeError, NodeId, SealerSet, U256};
 const FRAME_BYTES: usize = 256 * 1024;
 /// The maximum accepted size of a frame of transactions. It allows the last transaction to go beyond [`FRAME_BYTES`].
 const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
-/// The maximum number of transactions in one frame. Verifying their signatures takes about 15 ms, during which the
-/// frames of other peers wait.
+/// The maximum number of transactions in one frame. Verifying their signatures one by one takes about 15 ms, during
+/// which the frames of other peers wait.
 const FRAME_TRANSACTIONS_MAX: usize = 256;
-/// The maximum RLP overhead of one transaction in a frame: its own header, its client's number and two list headers.
-const WRAPPING_BYTES: usize = 24;
+/// The maximum RLP overhead of one transaction in a frame: its own header, its client's number, two list headers and
+/// the header of the hints.
+const WRAPPING_BYTES: usize = 28;
 /// The maximum number of transaction hashes in one message. Repeated every 2 s, they take 130 kbit/s for each peer.
 pub(super) const HASHES_MAX: usize = 1_024;
 /// The first byte of a frame whose transactions the receiver should forward. The 32-byte bitmap of recipients
@@ -84,13 +85,44 @@ impl Wanted {
 pub struct Carried {
     pub client: u64,
     pub raw: Bytes,
+    /// The hint with which the receiver can verify the signature in a batch (ADR 0103), or empty. It must be this
+    /// node's own result, because the receiver disconnects the sender of a false hint.
+    pub hint: Bytes,
+}
+
+impl Carried {
+    /// Creates a transaction to gossip without a hint.
+    pub const fn new(client: u64, raw: Bytes) -> Self {
+        let hint = Bytes::new();
+        Self { client, raw, hint }
+    }
 }
 
 /// One client's transactions in a gossip frame.
 #[derive(Debug, RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
 pub struct ClientBatch {
     pub client: u64,
     pub transactions: Vec<Bytes>,
+    /// The concatenated hints of the transactions, which all have the same length.
+    pub hints: Option<Bytes>,
+}
+
+impl ClientBatch {
+    /// Splits the batch into its transactions, each with its hint.
+    pub fn into_carried(self) -> impl ExactSizeIterator<Item = Carried> {
+        let Self {
+            client,
+            transactions,
+            hints,
+        } = self;
+        let hints = hints.unwrap_or_default();
+        let length = hints.len() / transactions.len().max(1);
+        transactions.into_iter().enumerate().map(move |(index, raw)| {
+            let hint = hints.slice(index * length..(index + 1) * length);
+            Carried { client, raw, hint }
+        })
+    }
 }
 
 /// A decoded gossip message: transactions grouped by client, and the sealers to forward them to.
@@ -101,10 +133,13 @@ pub struct Frame {
 }
 
 pub(super) fn encode(transactions: &[Carried], wanted: Wanted) -> Bytes {
-    let clients = transactions.chunk_by(|one, other| one.client == other.client);
+    let clients = transactions.chunk_by(|one, other| one.client == other.client && one.hint.len() == other.hint.len());
     let of_client = |all: &[Carried]| ClientBatch {
         client: all.first().map_or(0, |carried| carried.client),
         transactions: all.iter().map(|carried| carried.raw.clone()).collect(),
+        hints: Some(all.iter().map(|carried| &carried.hint[..]).collect::<Vec<_>>().concat())
+            .filter(|hints| !hints.is_empty())
+            .map(Bytes::from),
     };
     let batches: Vec<ClientBatch> = clients.map(of_client).collect();
     let mut out = Vec::with_capacity(33 + batches.length());
@@ -158,7 +193,7 @@ pub(super) fn frames(transactions: &[Carried]) -> impl Iterator<Item = &[Carried
     let mut bytes = 0;
     let mut count = 0;
     transactions.chunk_by(move |last, _| {
-        bytes += last.raw.len() + WRAPPING_BYTES;
+        bytes += last.raw.len() + last.hint.len() + WRAPPING_BYTES;
         count += 1;
         let has_room = bytes < FRAME_BYTES && count < FRAME_TRANSACTIONS_MAX;
         if !has_room {
@@ -185,17 +220,32 @@ mod tests {
     }
 
     fn carried(client: u64, bytes: usize) -> Carried {
-        let raw = vec![0xee; bytes].into();
-        Carried { client, raw }
+        let hint = vec![client as u8; 96].into();
+        Carried {
+            hint,
+            ..Carried::new(client, vec![0xee; bytes].into())
+        }
+    }
+
+    #[test]
+    fn each_transaction_arrives_with_its_own_hint_or_none() {
+        let hints: [&[u8]; 5] = [b"ab", b"cd", b"", b"ef", b"ghi"];
+        let sent = hints.map(|hint| Carried {
+            hint: hint.to_vec().into(),
+            ..carried(1, 10)
+        });
+        let batches = decode(&encode(&sent, Wanted::NONE)).unwrap().batches;
+        let received = batches.into_iter().flat_map(ClientBatch::into_carried);
+        assert_eq!(received.map(|it| it.hint.to_vec()).collect::<Vec<_>>(), hints);
     }
 
     #[test]
     fn frames_decode_when_the_largest_follows_many_small() {
         for (count, bytes) in [
             (600, 100),
-            (255, 1_003),
+            (255, 903),
             (255, 1_027),
-            (1, FRAME_BYTES - WRAPPING_BYTES - 1),
+            (1, FRAME_BYTES - WRAPPING_BYTES - 97),
         ] {
             let small = (0..count).map(|number| carried(u64::MAX - number, bytes));
             let all: Vec<Carried> = small.chain([carried(0, TRANSACTION_BYTES_MAX)]).collect();
@@ -212,6 +262,7 @@ mod tests {
         let empty = |client| ClientBatch {
             client,
             transactions: Vec::new(),
+            hints: None,
         };
         assert!(decode(&alloy_rlp::encode((0..257).map(empty).collect::<Vec<_>>())).is_err());
         assert!(decode(&[PASS_ON, 0xc0]).is_err());

@@ -263,6 +263,8 @@ pub struct Candidate {
 pub struct Choice {
     pub peer: NodeId,
     pub sealer_history: SealerHistory,
+    /// The height of the block whose state is the snapshot.
+    pub height: u64,
     /// The height of the block that contains the snapshot's commitment.
     pub commitment_height: u64,
     /// The hash of the block that contains the snapshot's commitment. Below the trusted checkpoint, the caller must
@@ -274,7 +276,7 @@ pub struct Choice {
 type Failed = Vec<(NodeId, Unproven)>;
 
 /// Verifies the peers' snapshot offers. Returns the valid ones, newest first, and the peers whose offers failed, with
-/// the reasons.
+/// the reasons. `snapshots` is the schedule of the genesis.
 ///
 /// Sealers that have left since the trusted checkpoint keep their keys, so one peer that proves their removal outweighs
 /// any number that leave it out.
@@ -314,14 +316,14 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
         let judged = fullest
             .filter(|_| is_above_checkpoint)
             .map_or(Ok(()), |it| it.sealer_history.check(offer));
-        let base = snapshots
+        let base = (offer.section.snapshot_schedule.unwrap_or(snapshots))
             .committed_by(commitment_height)
             .ok_or_else(|| lie("its offer has no snapshot commitment"));
-        let commitment = match base
-            .and_then(|base| sealer_history.check_offer(offer, base))
-            .and_then(|commitment| judged.map(|()| commitment))
+        let (height, commitment) = match base
+            .and_then(|base| Ok((base, sealer_history.check_offer(offer, base)?)))
+            .and_then(|checked| judged.map(|()| checked))
         {
-            Ok(commitment) => commitment,
+            Ok(checked) => checked,
             Err(why) => {
                 failed.push((*peer, why));
                 continue;
@@ -337,6 +339,7 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
         choices.push(Choice {
             peer: *peer,
             sealer_history: sealer_history.clone(),
+            height,
             commitment_height,
             commitment_block,
             commitment,

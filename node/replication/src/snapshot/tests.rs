@@ -44,6 +44,7 @@ fn block(height: u64, signer: u8, next: u8, recovery: Option<&Recovery>) -> Cert
         genesis: None,
         proof_roots: None,
         totals: None,
+        snapshot_schedule: None,
         snapshot: Some(SnapshotCommitment {
             block: B256::ZERO,
             state: B256::repeat_byte(signer),

@@ -116,7 +116,7 @@ pub(super) fn no_system_config(key: &str) -> RpcError {
     RpcError::new(
         SYSTEM_CONFIG,
         format!(
-            "Invalid System Config {key:?}; tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat and protocol_version are accepted"
+            "Invalid System Config {key:?}; tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, snapshot_interval and protocol_version are accepted"
         ),
     )
 }

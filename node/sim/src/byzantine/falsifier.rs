@@ -1,6 +1,7 @@
-//! Sends false parts of a ledger. A group must tolerate any number of such members, under any consensus protocol.
+//! Sends false parts of a ledger, or false hints for signatures. A group must tolerate any number of such members, under any consensus protocol.
 
 use althing_replica::env::Module;
+use althing_replication::gossip;
 use althing_replication::snapshot::{Ask, BLOCKS_MAX, Item, Page, WholeBlock, list};
 use althing_replication::sync::SyncMessage;
 use althing_types::Bytes;
@@ -11,6 +12,7 @@ use crate::random::Random;
 /// The kind of answer that a [`Falsifier`] alters. It keeps to one, because a joining node asks it nothing more after a lie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
+    Hints,
     SyncedBlocks,
     SnapshotProofs,
     Chunks,
@@ -73,6 +75,12 @@ impl Falsifier {
         match frame.module {
             Module::Sync if self.target == Target::SyncedBlocks && SyncMessage::is_blocks(&frame.bytes) => {
                 alter(&frame.bytes)
+            }
+            Module::Transactions if self.target == Target::Hints => {
+                // A frame ends with the hints of its last client.
+                let hints = gossip::decode(&frame.bytes).ok()?.batches.pop()?.hints?;
+                let before = &frame.bytes[..frame.bytes.len() - hints.len()];
+                Some([before, &alter(&hints)?].concat().into())
             }
             Module::SnapshotPages => {
                 let mut page = Page::decode(&frame.bytes)

@@ -67,8 +67,8 @@ impl Cluster {
         self.inspect(n, |cluster, ledger| {
             cluster.check_block(n, ledger, height)?;
             // Reading the whole state is slow, and a difference stays. The states of snapshots are those that joining nodes begin with.
-            let is_sampled = ledger.genesis().snapshots().is_at(height)
-                || (cluster.phase == Phase::Healing && height.is_multiple_of(3));
+            let is_sampled =
+                ledger.snapshots().is_at(height) || (cluster.phase == Phase::Healing && height.is_multiple_of(3));
             let is_latest = ledger.head().height == height && !cluster.nodes[n].disk.state().has_no_power;
             if is_sampled && is_latest {
                 cluster.check_state(n, ledger)?;

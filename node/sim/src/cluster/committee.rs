@@ -1,8 +1,8 @@
-//! The committee, which changes members and the protocol version by votes on the chain.
+//! The committee, which changes members, the snapshot interval and the protocol version by votes on the chain.
 
 use alloy_primitives::TxKind;
 use althing_execution::GOVERNANCE;
-use althing_governance::{Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, Subject, abi};
+use althing_governance::{Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SNAPSHOT_INTERVAL, Subject, abi};
 use althing_types::NodeId;
 
 use super::process::NEXT_RELEASE;
@@ -22,6 +22,15 @@ impl Cluster {
         if self.phase == Phase::Faults && self.plan.has(Feature::ProtocolUpgrade) {
             self.vote(
                 ChangeRequest::Config(PROTOCOL_VERSION.to_owned(), NEXT_RELEASE.newest().to_string()),
+                false,
+            );
+        }
+        // In about half of the runs with snapshots, the interval grows or shrinks.
+        let interval = self.plan.genesis.snapshot_interval;
+        if self.phase == Phase::Faults && self.plan.has(Feature::Snapshots) && interval.is_multiple_of(2) {
+            let other = if interval < 14 { 2 * interval + 1 } else { 10 };
+            self.vote(
+                ChangeRequest::Config(SNAPSHOT_INTERVAL.to_owned(), other.to_string()),
                 false,
             );
         }

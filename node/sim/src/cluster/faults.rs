@@ -35,12 +35,15 @@ impl Cluster {
                 | Fault::LyingFounder
                 | Fault::FalseSnapshot
                 | Fault::FalseBlocks
+                | Fault::FalseHints
                 | Fault::WrongClock
                     if !is_first_round =>
                 {
                     continue;
                 }
-                Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot | Fault::FalseBlocks => (3, 0),
+                Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot | Fault::FalseBlocks | Fault::FalseHints => {
+                    (3, 0)
+                }
                 Fault::LyingFounder | Fault::FalseChain | Fault::LossyLinks => (1, 0),
                 Fault::LostSite
                 | Fault::LostQuorum
@@ -179,17 +182,17 @@ impl Cluster {
                     .identity(founder)
                     .is_some_and(|founder| self.make_liar(founder));
             }
-            Fault::FalseSnapshot | Fault::FalseBlocks => {
+            Fault::FalseSnapshot | Fault::FalseBlocks | Fault::FalseHints => {
                 let parts = [
                     Target::SnapshotProofs,
                     Target::Chunks,
                     Target::Code,
                     Target::SnapshotBlocks,
                 ];
-                let target = if fault == Fault::FalseBlocks {
-                    Target::SyncedBlocks
-                } else {
-                    parts[self.random.index(parts.len())]
+                let target = match fault {
+                    Fault::FalseBlocks => Target::SyncedBlocks,
+                    Fault::FalseHints => Target::Hints,
+                    _ => parts[self.random.index(parts.len())],
                 };
                 self.say(format_args!("node {n} falsifies {target:?} from now on"));
                 self.nodes[n].falsifier = Some(Falsifier::new(target));

@@ -68,13 +68,14 @@ impl Cluster {
         if let Some(falsifier) = &self.nodes[n].falsifier
             && let Some(bytes) = falsifier.outgoing(&mut self.random, frame)
         {
-            self.reached.faults.insert(if frame.module == Module::Sync {
-                Fault::FalseBlocks
-            } else {
-                Fault::FalseSnapshot
+            self.reached.faults.insert(match frame.module {
+                Module::Sync => Fault::FalseBlocks,
+                Module::Transactions => Fault::FalseHints,
+                _ => Fault::FalseSnapshot,
             });
             self.counts.falsified += 1;
             self.transmit(n, first, &Frame { bytes, ..*frame });
+            to[1..].iter().for_each(|other| self.transmit(n, *other, frame));
             return true;
         }
         if self.nodes[n].is_honest() || self.nodes[n].record.has_false_chain {

@@ -102,6 +102,7 @@ impl Cluster {
                 Versions::RELEASED
             },
             workers: None,
+            verifiers: None,
             clock: host.clone(),
             metrics: host.clone(),
         };

@@ -28,7 +28,7 @@ impl Cluster {
     fn is_source(&self, n: usize) -> bool {
         let node = &self.nodes[n];
         let has_commitment =
-            |ledger: &Ledger| ledger.genesis().snapshots().newest(node.height()).unwrap_or(0) >= ledger.oldest().state;
+            |ledger: &Ledger| ledger.snapshots().newest(node.height()).unwrap_or(0) >= ledger.oldest().state;
         self.trusted_head(n).is_some()
             && node.successor.is_none()
             && node

@@ -261,4 +261,6 @@ impl Inbox for SimulatedInbox {
         let next = self.0.messages.lock().pop_front();
         next.map(|(peer, bytes)| handle(&peer, &bytes)).is_some()
     }
+
+    fn charge(&self, _: &NodeId, _: Duration) {}
 }

@@ -76,7 +76,7 @@ pub(crate) fn check_contents(plan: &Plan, history: &History, ledger: &Ledger) ->
 
 /// Requires that a ledger that has just pruned can still serve its newest snapshot, with the blocks that belong to it (spec/ledger.md 9).
 pub(crate) fn check_snapshot_is_kept(ledger: &Ledger) -> Verdict {
-    let snapshot = ledger.genesis().snapshots().newest(ledger.head().height).unwrap_or(0);
+    let snapshot = ledger.newest_snapshot().unwrap_or(0);
     let first_needed = snapshot.saturating_sub(BLOCK_LIMIT_BLOCKS) + 1;
     require(
         ledger.oldest().body <= first_needed,

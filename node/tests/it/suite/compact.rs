@@ -50,7 +50,11 @@ fn transactions_cross_the_line_once() {
     let before = received();
     include(&nodes, &rest);
     let received = received() - before;
-    assert!((bytes..bytes * 3 / 2).contains(&received), "{received} for {bytes}");
+    let hints_max = 400 * 96;
+    assert!(
+        (bytes..bytes * 3 / 2 + hints_max).contains(&received),
+        "{received} for {bytes}"
+    );
 }
 
 #[test]

@@ -34,6 +34,10 @@ pub use table::Setting;
 /// temporary volume, whose limit the file system does not report.
 pub const DATA_BYTES_VARIABLE: &str = "ALTHING_DATA_BYTES";
 
+/// The environment variable with the memory that a node can count on, in bytes, from which it sizes its cache and write
+/// buffers. The operator sets it to the pod's memory request.
+pub const MEMORY_BYTES_VARIABLE: &str = "ALTHING_MEMORY_BYTES";
+
 /// The file in a node's data folder with the token that administers it over a plain loopback port.
 pub const ADMIN_TOKEN_FILE: &str = "admin.token";
 

@@ -38,7 +38,7 @@ pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
 /// The valid range for the block size limit, in bytes.
 pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_CONTENT_BYTES_MAX as u64;
 /// The valid range for the number of blocks between two state snapshots.
-pub(super) const SNAPSHOT_INTERVALS: RangeInclusive<u64> = 10..=1_000_000;
+pub const SNAPSHOT_INTERVALS: RangeInclusive<u64> = 10..=1_000_000;
 /// The valid range for the voting weight of a member of the governance committee.
 pub(super) const WEIGHTS: RangeInclusive<u32> = 1..=1_000_000;
 /// The valid range for the committee's threshold: the percentage of the total weight that votes must exceed

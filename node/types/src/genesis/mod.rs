@@ -18,7 +18,7 @@ pub use accounts::{
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,
 };
-pub use limits::CHAIN_IDS;
+pub use limits::{CHAIN_IDS, SNAPSHOT_INTERVALS};
 pub use parse::{GenesisError, parse_genesis};
 pub use render::render_genesis;
 
@@ -28,7 +28,7 @@ use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
-use crate::{Address, B256, FaultModel, GroupId, SealerSet, Snapshots, Steps};
+use crate::{Address, B256, FaultModel, GroupId, SealerSet, Section, Snapshots, Steps};
 
 /// The format version of the canonical JSON document of a genesis.
 pub const FORMAT_VERSION: u32 = 1;
@@ -87,9 +87,15 @@ pub struct Genesis {
 }
 
 impl Genesis {
-    /// Returns the schedule of the group's state snapshots.
-    pub fn snapshots(&self) -> Snapshots {
+    /// Returns the schedule of snapshots with which the group starts. It determines the first snapshot, but a vote can
+    /// move the later ones; see [`Self::snapshots_at`].
+    pub const fn snapshots(&self) -> Snapshots {
         Snapshots::every(self.snapshot_interval)
+    }
+
+    /// Returns the schedule of snapshots that applies at the block with this section.
+    pub fn snapshots_at(&self, section: &Section) -> Snapshots {
+        section.snapshot_schedule.unwrap_or_else(|| self.snapshots())
     }
 
     /// Creates a genesis with default settings, PBFT and an empty committee. Returns `None` if the chain id is too

@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::{Apart, MemberRole, Template};
 use althing_key_files::PASSPHRASE;
 use althing_operator::plan::Identity;
 use althing_operator::quantity;
-use althing_types::config::{DATA_BYTES_VARIABLE, PORTS_VARIABLE};
+use althing_types::config::{DATA_BYTES_VARIABLE, MEMORY_BYTES_VARIABLE, PORTS_VARIABLE};
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapProjection, Container, ContainerPort, EnvVar, HTTPGetAction, KeyToPath,
     NodeAffinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolumeClaimVolumeSource,
@@ -221,9 +221,24 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     {
         variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
     }
+    if let Some(nanos) = node
+        .spec
+        .resources
+        .as_ref()
+        .and_then(memory_request)
+        .and_then(quantity::nanos)
+    {
+        variables.push(variable(MEMORY_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
+    }
     let declared = node.builder.template.env.iter();
     variables.extend(declared.map(|(name, value)| variable(name, value.clone())));
     variables
+}
+
+/// Returns the memory that the scheduler reserves for a container. As in Kubernetes, a missing request equals the limit.
+fn memory_request(resources: &ResourceRequirements) -> Option<&str> {
+    let mut amounts = [&resources.requests, &resources.limits].into_iter().flatten();
+    amounts.find_map(|it| it.get("memory")).map(|it| it.0.as_str())
 }
 
 fn container(node: &NodeContext<'_>, image: &str) -> Container {

@@ -351,3 +351,39 @@ fn signing_two_things_of_one_round_is_evidence() {
         );
     }
 }
+
+#[test]
+fn votes_are_redundant_only_once_their_quorum_has_been_used() {
+    let mut harness = Harness::follower(4, 0);
+    let candidate = harness.child(1);
+    let others = harness.others();
+    let redundant = |harness: &Harness, slot, block| {
+        [Phase::Prepare, Phase::Commit].map(|phase| {
+            let bytes = encode_message(&harness.vote(others[2], slot, phase, block));
+            let message = protocol_of(althing_types::genesis::ConsensusKind::Pbft)
+                .read_message(&bytes, Limits { block_bytes: 1 << 20 });
+            harness.core.is_redundant(&*message.unwrap())
+        })
+    };
+    assert_eq!(redundant(&harness, at(0), candidate.hash), [false, false]);
+    let out = harness.up_to_commit(&candidate);
+    harness.persist(&out);
+    assert_eq!(redundant(&harness, at(0), candidate.hash), [true, false]);
+    assert_eq!(
+        redundant(&harness, at(0), B256::ZERO),
+        [false, false],
+        "it may prove an equivocation"
+    );
+    assert_eq!(redundant(&harness, at(1), candidate.hash), [false, false]);
+    for other in &others[..2] {
+        let vote = harness.vote(*other, at(0), Phase::Commit, candidate.hash);
+        harness.message(vote);
+    }
+    assert_eq!(redundant(&harness, at(0), candidate.hash), [true, true]);
+    for height in [0, 2, 3] {
+        assert_eq!(
+            redundant(&harness, Slot { height, view: 0 }, candidate.hash),
+            [false, false]
+        );
+    }
+}

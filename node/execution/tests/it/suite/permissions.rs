@@ -175,7 +175,7 @@ fn a_list_that_changes_within_a_block_runs_alike_in_parallel() {
     let changes = changes.map(|(nonce, input)| Tx::call(sender(5), nonce, PERMISSION, input).gas(5_000_000).make());
     let all: Vec<_> = transfers(0).chain(changes).chain(transfers(1)).collect();
     let block = context(chain.height + 1);
-    let workers = Workers::new(2, Duration::default).unwrap();
+    let workers = Workers::new(2, Duration::default).unwrap().eager();
     let serial = execute_block(&rules(), &chain.state, &NONE_USED, &block, &all, &NEVER).unwrap();
     let parallel = execute_block_on(Some(&workers), &rules(), &chain.state, &NONE_USED, &block, &all, &NEVER);
     assert_eq!(parallel.unwrap().0, serial);

@@ -120,6 +120,7 @@ pub(crate) const LIMITS: BlockLimits = BlockLimits {
     gas: GAS,
     timeout_ms: 3_000,
     heartbeat_ms: 0,
+    snapshot_interval: 10_000,
 };
 
 pub(crate) fn ids() -> ChainIds {

@@ -9,7 +9,7 @@ use althing_execution::{
 };
 use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::genesis::StateKind;
-use althing_types::{Address, Receipt};
+use althing_types::{Address, Receipt, U256};
 
 use super::support::*;
 
@@ -162,7 +162,7 @@ fn list_beyond_the_work_limit_makes_a_transaction_invalid() {
     };
     let long = recovered(long.into_signed(no_signature()).into(), sender(1));
     let reason = InvalidReason::IntrinsicWork {
-        needed: 21_000 + 2_400 * 10_000,
+        needed: 21_000 + (2_400 + 5_900) * 10_000,
         accepted: LIMITS.transaction_work_max(),
     };
     assert_eq!(
@@ -173,6 +173,31 @@ fn list_beyond_the_work_limit_makes_a_transaction_invalid() {
         execute(&state_with(&[]), &[long]),
         Err(ExecutionError::InvalidTransaction { index: 0, reason })
     );
+}
+
+#[test]
+fn only_reads_that_may_reach_the_disk_cost_more_work_than_gas() {
+    let surcharge = |code: &[u8]| {
+        let mut changes = changes_with(&[(place(1), code), (place(2), &[0])]);
+        let words = [0, 1, 31, 32].map(|slot| ((place(1), U256::from(slot)), U256::ONE));
+        changes.storage.extend(words);
+        let mut state = state_with(&[]);
+        state.apply(&changes);
+        let calls = [0, 1].map(|nonce| Tx::call(sender(1), nonce, place(1), vec![]).make());
+        let executed = execute(&state, &calls).unwrap();
+        assert_eq!(
+            executed.work[0], executed.work[1],
+            "the position in the block must not matter"
+        );
+        executed.work[0] - executed.receipts[0].gas_used
+    };
+    let loads = |slots: &[u8]| surcharge(&slots.iter().flat_map(|slot| [0x60, *slot, 0x54]).collect::<Vec<_>>());
+    assert_eq!(
+        [loads(&[2, 64]), loads(&[0, 0, 1, 31]), loads(&[31, 32])],
+        [0, 5_900, 11_800]
+    );
+    let balance = |account: Address| surcharge(&[&[0x73][..], account.as_slice(), &[0x31]].concat());
+    assert_eq!([balance(place(3)), balance(place(2))], [0, 5_900]);
 }
 
 #[test]
@@ -369,7 +394,11 @@ fn work_of_a_write_depends_on_the_form_of_state() {
     let state = state_with(&[(place(1), &hex!("335f55"))]);
     let writes = [1, 2].map(|from| Tx::call(sender(from), 0, place(1), vec![]).make());
     let base = 21_000 + 4 + 2_200;
-    for (form, work) in [(StateKind::Storage, [1_000, 1_000]), (StateKind::Mpt, [19_900, 10_000])] {
+    let read = 5_900;
+    for (form, work) in [
+        (StateKind::Storage, [1_000, 1_000 + read]),
+        (StateKind::Mpt, [19_900, 10_000 + read]),
+    ] {
         let executed = execute_block(
             &rules().with_state(form),
             &state,

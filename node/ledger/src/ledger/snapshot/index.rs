@@ -47,8 +47,7 @@ impl Ledger {
         if cancelled.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let committing = self.header(height.saturating_add(self.genesis().snapshots().delay()))?;
-        let commitment = committing.and_then(|committing| committing.section.snapshot);
+        let commitment = self.commitment_to(height)?;
         let joined: Vec<u8> = hashes.iter().flat_map(|hash| hash.0).collect();
         if commitment.is_none_or(|commitment| commitment.state != (inner.hash)(&joined)) {
             return Err(self.changed(height));

@@ -18,7 +18,7 @@ mod trie;
 
 use althing_types::snapshot::sealer_history_hash;
 use althing_types::{B256, HashFn};
-use althing_types::{Receipt, SealerSet, SnapshotCommitment, Totals};
+use althing_types::{Receipt, SealerSet, SnapshotCommitment, Snapshots, Totals};
 
 use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
@@ -43,10 +43,20 @@ pub struct ProvenSealers {
 }
 
 impl Inner {
+    fn snapshots(&self) -> Snapshots {
+        self.genesis.snapshots_at(&self.head.read().section)
+    }
+
+    /// Starts to hash the snapshot that a later block will commit to, if there is one.
+    pub(super) fn hash_pending_snapshot(&self) {
+        let height = self.head.read().height;
+        self.hasher.start(self.snapshots(), height);
+    }
+
     /// Returns the snapshot commitment (the hash of an earlier state snapshot) that the block at `height` must carry,
     /// or `None` if none is due. Blocks until the snapshot's state has been hashed.
     pub(super) fn commitment(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
-        let Some(base) = self.genesis.snapshots().committed_by(height) else {
+        let Some(base) = self.snapshots().committed_by(height) else {
             return Ok(None);
         };
         let head = self.head.read().height;
@@ -60,11 +70,41 @@ impl Inner {
 }
 
 impl Ledger {
+    /// Returns the schedule of snapshots that applies at the head and the next block.
+    pub fn snapshots(&self) -> Snapshots {
+        self.inner.snapshots()
+    }
+
+    /// Returns the height of the newest snapshot that a block of this ledger commits to, if any.
+    pub fn newest_snapshot(&self) -> Option<u64> {
+        let head = self.head();
+        self.genesis().snapshots_at(&head.section).newest(head.height)
+    }
+
+    /// Returns the height of the block that commits to the snapshot at `base`, or will. Returns `None` if the ledger has
+    /// no snapshot at that height.
+    pub fn commitment_height(&self, base: u64) -> Result<Option<u64>, LedgerError> {
+        let snapshots = self.header(base)?.map(|it| self.genesis().snapshots_at(&it.section));
+        Ok(snapshots.filter(|it| it.is_at(base)).map(|it| base + it.delay()))
+    }
+
+    /// Returns the commitment to the snapshot at `base`, or `None` if no block of this ledger has one.
+    pub fn commitment_to(&self, base: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
+        let committing = self.commitment_height(base)?.map(|height| self.header(height));
+        Ok(committing.transpose()?.flatten().and_then(|it| it.section.snapshot))
+    }
+
+    /// Returns how long the latest hashing of the whole state took, as a fraction of the time in which a busy group
+    /// reaches the block that needs the hash. Above 1, blocks wait. It is 0 until this process has hashed a state.
+    pub fn state_hash_load(&self) -> f64 {
+        self.inner.hasher.load(self.snapshots())
+    }
+
     /// Returns the chain's transaction totals that the next block must carry, given its receipts. Returns `None` unless
     /// the state after that block is one of the periodic snapshots.
     pub fn next_totals(&self, receipts: &[Receipt]) -> Option<Totals> {
         let head = self.head();
-        self.genesis().snapshots().is_at(head.height + 1).then(|| Totals {
+        self.snapshots().is_at(head.height + 1).then(|| Totals {
             transactions: head.transactions_total + receipts.len() as u64,
             failed: head.failed_total + receipts.iter().filter(|it| !it.succeeded()).count() as u64,
         })

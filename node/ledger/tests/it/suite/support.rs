@@ -181,6 +181,7 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, co
         genesis: None,
         proof_roots: None,
         totals: ledger.next_totals(&receipts),
+        snapshot_schedule: None,
         snapshot: prepared.snapshot(),
     };
     let header = Header {

@@ -158,6 +158,7 @@ fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
         genesis: (height == 0).then_some(B256::repeat_byte(8)),
         proof_roots: (height > 0).then_some(roots),
         totals: None,
+        snapshot_schedule: None,
         snapshot: None,
     };
     let header = Header {

@@ -119,6 +119,31 @@ fn pod_process_round_trips_through_its_annotation() {
 }
 
 #[test]
+fn node_is_told_the_memory_that_is_reserved_for_it() {
+    let memory = |resources: Value| {
+        let mut fixture = Fixture::four_agencies();
+        fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.resources =
+            serde_json::from_value(resources).unwrap();
+        fixture.converge();
+        let set = fixture.child(ChildKind::StatefulSet, "node-0");
+        let variables = set.body["spec"]["template"]["spec"]["containers"][0]["env"]
+            .as_array()
+            .unwrap();
+        let found = variables.iter().find(|it| it["name"] == "ALTHING_MEMORY_BYTES");
+        found.map_or(Value::Null, |it| it["value"].clone())
+    };
+    assert_eq!(
+        memory(json!({"requests": {"memory": "1Gi"}, "limits": {"memory": "4Gi"}})),
+        "1073741824"
+    );
+    assert_eq!(
+        memory(json!({"requests": {"cpu": "1"}, "limits": {"memory": "2G"}})),
+        "2000000000"
+    );
+    assert_eq!(memory(Value::Null), Value::Null);
+}
+
+#[test]
 fn pod_template_changes_when_spec_change_needs_a_restart() {
     let fixture = Fixture::four_agencies();
     let before = fixture.child(ChildKind::StatefulSet, "node-0");
