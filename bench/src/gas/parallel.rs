@@ -24,8 +24,8 @@ const TRANSFERS: usize = 1_000;
 /// Blocks of each kind in one run.
 const REPEATS: usize = 20;
 const GAS: u64 = 5_000_000;
-/// A contract that hashes its memory 300 times, and then increments the word that its input names.
-const HEAVY_CODE: &[u8] = &hex!("61012c" "5b 60205f20 5f52 6001 9003 80 600357" "5f35 8054 600101 9055");
+/// A contract that hashes its memory 220 times, and then increments the word that its input names.
+const HEAVY_CODE: &[u8] = &hex!("6100dc" "5b 60205f20 5f52 6001 9003 80 600357" "5f35 8054 600101 9055");
 const HEAVY: Address = Address::repeat_byte(0x4e);
 
 /// The address and input of a transfer between two numbered users.

@@ -103,7 +103,7 @@ pub(super) fn add_rows(genesis: &Genesis, rules: &Rules, changes: &mut ChangeSet
     // The state never gets the sender's new nonce, so every block begins with this one.
     let nonce = state.account(&SENDER)?.map_or(0, |account| account.nonce);
     while steps.peek().is_some() {
-        let block = (nonce..).zip(steps.by_ref().take(1_000));
+        let block = (nonce..).zip(steps.by_ref().take(500));
         let block =
             block.map(|(nonce, (to, input))| transaction(genesis, nonce, TxKind::Call(to), input, genesis.gas_limit));
         let block = block.collect::<anyhow::Result<Vec<_>>>()?;
