@@ -20,8 +20,8 @@ use crate::queue::Events;
 use crate::task::{NextPoll, Task};
 use crate::txpool::{Forwarded, Origin, PoolError, Verdict, Verifier};
 
-/// The cost at which a round takes no further frame. A transaction with a hint costs 1, so a round takes about 40 ms at
-/// most. The transactions of this node's own clients wait for that long.
+/// The cost at which a round takes no further frame. A transaction with a hint costs 1, so a full round takes up to
+/// about 120 ms on a slow core. The transactions of this node's own clients wait for that long.
 const ROUND_COST_MAX: usize = 2_048;
 /// The cost of a transaction without a hint, and of a message apart from its contents.
 const SINGLE_COST: usize = 8;
