@@ -31,6 +31,8 @@ pub(crate) struct Settings {
 pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Result<()> {
     let manifests = Manifests {
         edition: options.edition,
+        // The loads need none, and older commits spell their names differently.
+        predeploys: &[],
         ..Manifests::uniform(SEALERS, 1)
     };
     // Each run on the idle group takes a further account.

@@ -141,6 +141,8 @@ pub struct Manifests {
     pub backups: BTreeMap<usize, BackupPlan>,
     /// `spec.recovery` of group 1.
     pub recovery: Option<String>,
+    /// The contracts in `genesis.predeploys` of every group.
+    pub predeploys: &'static [&'static str],
 }
 
 impl Manifests {
@@ -163,6 +165,7 @@ impl Manifests {
             key_providers: BTreeMap::new(),
             backups: BTreeMap::new(),
             recovery: None,
+            predeploys: &PREDEPLOYS,
         }
     }
 
@@ -189,6 +192,7 @@ impl Manifests {
             key_providers: BTreeMap::new(),
             backups: BTreeMap::new(),
             recovery: None,
+            predeploys: &PREDEPLOYS,
         }
     }
 
@@ -225,12 +229,13 @@ impl Manifests {
             let sealers = sealers.join(", ");
             let limit = self.max_transactions;
             let consensus = group.consensus;
+            let predeploys = self.predeploys.join(", ");
             let _ = write!(
                 text,
                 "---\n{API}\nkind: Group\nmetadata: {{name: group-{id}}}\nspec:\n  consortium: trade\n  groupId: {id}\n  genesis:\n    \
                  timestamp: \"2026-01-01T00:00:00Z\"\n    sealers: [{sealers}]\n    \
                  consensus: {{{consensus}, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
-                 committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [Multicall3, Create2]\n"
+                 committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [{predeploys}]\n"
             );
             if let Some(address) = self.funded {
                 let _ = writeln!(
@@ -253,6 +258,7 @@ impl Manifests {
     }
 }
 
+const PREDEPLOYS: [&str; 2] = ["Multicall3", "Create2"];
 const API: &str = "apiVersion: althing.dev/v1alpha1";
 const HEAD: &str = "apiVersion: althing.dev/v1alpha1
 kind: Consortium

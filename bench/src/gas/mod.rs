@@ -329,7 +329,7 @@ impl Fixture {
             .map(|receipt| receipt.consensus_bytes())
             .collect();
         let _: B256 = self.ledger.suite().ordered_root(&receipts);
-        self.ledger.prepare(None, PROTOCOL_VERSION_MAX, &executed.changes)?;
+        self.ledger.tip().prepare(PROTOCOL_VERSION_MAX, &executed.changes)?;
         // One transaction uses a part of a block.
         let whole = block.limits.block_work_max() as f64 / executed.work.iter().sum::<u64>() as f64;
         Ok(BlockTiming {

@@ -44,7 +44,8 @@ fn main() {
         let start = Instant::now();
         let cpu_start = process_cpu();
         let prepared = ledger
-            .prepare(None, PROTOCOL_VERSION_DEFAULT, &content.changes)
+            .tip()
+            .prepare(PROTOCOL_VERSION_DEFAULT, &content.changes)
             .unwrap();
         prepare += start.elapsed();
         let committed = assemble(&ledger, &ledger.head(), prepared, content);

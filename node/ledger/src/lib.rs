@@ -40,7 +40,7 @@ pub mod vote_log;
 
 pub use cipher::Cipher;
 pub use error::{LedgerError, OpenError};
-pub use ledger::{BlockCommit, Head, Ledger, OpenOptions, OpenedLedger, PreparedState, StateAt, StoredBlock};
+pub use ledger::{BlockCommit, Head, Ledger, OpenOptions, OpenedLedger, PreparedState, StateAt, StoredBlock, Tip};
 pub use ledger::{Hold, StateItem, StatePage, Sweep, put_oldest, read_oldest};
 pub use ledger::{OldBlock, ProvenSealers, SnapshotIndex, Staging, has_receipts};
 pub use records::{StoredHeader, StoredReceipt};

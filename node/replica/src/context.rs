@@ -83,6 +83,12 @@ impl Context {
         self.stopping.load(Ordering::Relaxed)
     }
 
+    /// Halts the group on this node, and wakes the consensus task so that it ends.
+    pub(crate) fn fail(&self, reason: HaltReason) {
+        self.halt.halt(reason);
+        self.driver.send(DriverEvent::Halted);
+    }
+
     /// Returns the sealers that keep the group from starting or from making its next block. A node that has halted, is
     /// no member or is below its checkpoint cannot judge that, and returns none.
     pub(crate) fn silent_sealers(&self) -> Vec<NodeId> {

@@ -7,7 +7,7 @@
 //! one thread, in an order that a seed determines (ADR 0098).
 //!
 //! ```text
-//! consensus (driver) ◀─── jobs, results ───▶ executor (the only writer of blocks)
+//! consensus (driver) ◀─── jobs, results ───▶ executor ── decided blocks ──▶ writer
 //!     ▲     └─ vote log                          ▲ blocks to import
 //!  network                                     sync ◀── statuses, requests, fork search ── network
 //!                                              gossip ◀── transactions ── network, txpool
@@ -30,7 +30,8 @@
 //!
 //! - `txpool` holds pending transactions and schedules them fairly among clients.
 //! - `driver` is the consensus task. It verifies messages, writes the vote log and adopts recoveries.
-//! - `executor` is the task that builds, verifies and commits blocks, using the functions in `block`.
+//! - `executor` is the task that builds, verifies and commits blocks, using the functions in `block`. While the group is
+//!   busy, it leaves the write to a second task and goes on with the next block.
 //! - `liveness` submits this node's liveness attestations from the account in `own_account`.
 //!
 //! Exchanging data with peers:
@@ -87,7 +88,7 @@ mod testing;
 pub mod txpool;
 
 pub use block::active_config::ActiveConfig;
-pub use block::assemble::{Assembler, Parent};
+pub use block::assemble::Assembler;
 pub use block::used_ids::UsedIds;
 pub use bootstrap::open::{OpenGroupError, OpenReplica, report_genesis_edits};
 pub use bootstrap::spec::{Connector, GroupSpec, StoreSpec, engine_name};

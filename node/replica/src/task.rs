@@ -11,6 +11,8 @@ use std::task::{Context, Poll, Waker};
 pub enum TaskKind {
     /// Builds, executes and writes blocks.
     Executor,
+    /// Writes a decided block while the executor works on the next one.
+    Writer,
     /// Runs the consensus protocol and writes the vote log.
     Consensus,
     /// Exchanges heights and blocks with peers, and searches for forks.
@@ -29,8 +31,9 @@ pub enum TaskKind {
 
 impl TaskKind {
     /// All kinds. The position of each is `kind as usize`.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Executor,
+        Self::Writer,
         Self::Consensus,
         Self::Sync,
         Self::Gossip,
@@ -44,6 +47,7 @@ impl TaskKind {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Executor => "execute",
+            Self::Writer => "write",
             Self::Consensus => "consensus",
             Self::Sync => "sync",
             Self::Gossip => "gossip",

@@ -26,6 +26,7 @@ counts! {
     events: "events",
     blocks: "blocks decided",
     later_views: "blocks decided after a failed round",
+    overlaps: "blocks built or verified while their parent was being written",
     transactions: "transactions committed",
     membership_changes: "changes of the sealers",
     recoveries: "recoveries recorded in a block",

@@ -136,6 +136,9 @@ impl Plan {
             consensus.kind = kind;
         }
         consensus.max_transactions = [4, 16, 1_000][random.index(3)];
+        if has(Feature::Backlog) {
+            consensus.max_transactions = 4;
+        }
         consensus.heartbeat_ms = has(Feature::Heartbeat).then(|| random.between(500, 5_000));
         // The shortest step is below a round trip of many runs, and the longest is above the round timeout.
         consensus.step_ms = random
@@ -269,7 +272,7 @@ const fn chance_of(feature: Feature) -> u64 {
         Feature::RealSignatures => 10,
         Feature::Retention => 25,
         Feature::Documents | Feature::GenesisSnapshot => 80,
-        Feature::SmEdition | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat => 200,
+        Feature::SmEdition | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat | Feature::Backlog => 200,
         Feature::Databases
         | Feature::Trie
         | Feature::Encryption

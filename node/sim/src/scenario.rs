@@ -150,6 +150,11 @@ impl Scenario {
         self.0.start(node);
     }
 
+    /// Stops a node in an orderly way, and starts it again.
+    pub fn restart(&mut self, node: usize) {
+        self.0.restart(node);
+    }
+
     /// Kills a node and empties its disk.
     pub fn wipe(&mut self, node: usize) {
         self.0.lose_files(node, LostFiles::Everything);
@@ -269,7 +274,12 @@ impl Scenario {
         self.0.submit(node, transactions);
     }
 
-    /// Signs transactions that are valid at this node, for [`Self::gossip`].
+    /// Submits signed transactions as a client of this node.
+    pub fn submit_signed(&mut self, node: usize, transactions: &[Bytes]) {
+        self.0.submit(node, transactions.to_vec());
+    }
+
+    /// Signs transactions that are valid at this node, for [`Self::gossip`] or [`Self::submit_signed`].
     pub fn invent(&mut self, node: usize, sizes: &[usize]) -> Vec<Bytes> {
         sizes.iter().map(|bytes| self.0.document(node, *bytes)).collect()
     }

@@ -49,6 +49,8 @@ pub enum Feature {
     Replacements,
     /// The genesis names a snapshot, whose chunks random members submit in any order.
     GenesisSnapshot,
+    /// Clients send more calls than a block holds, so that nodes execute a block while they write its parent.
+    Backlog,
 }
 
 /// Something that goes wrong.

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 use althing_crypto::Suite;
 use althing_ledger::{Cipher, Engines, RocksDb};
 use althing_replica::OpenGroupError;
-use althing_types::config::{EncryptionConfig, MEMORY_BYTES_VARIABLE, NodeConfig};
+use althing_types::config::{EncryptionConfig, NodeConfig};
 use althing_types::encryption::{DATA_KEY_FILE, EncryptionStatus, KEY_FILE};
 use anyhow::{Context, anyhow};
 use parking_lot::Mutex;
@@ -37,6 +37,7 @@ use self::data_key::DataKey;
 use self::entries::Entries;
 use self::provider::Provider;
 use crate::files::NodeFiles;
+use crate::os::memory;
 use crate::os::one_line::one_line;
 
 /// The interval at which the key folder is checked for changes.
@@ -48,10 +49,7 @@ const RECHECK: Duration = Duration::from_secs(60);
 
 /// Returns RocksDB, sized for the node's memory, with values encrypted if there is a cipher.
 fn disk_engines(cipher: Option<Cipher>) -> Engines {
-    let memory = std::env::var(MEMORY_BYTES_VARIABLE)
-        .ok()
-        .and_then(|bytes| bytes.parse().ok());
-    Engines::new(Arc::new(RocksDb::with_memory(memory.unwrap_or(0))), cipher)
+    Engines::new(Arc::new(RocksDb::with_memory(memory::granted_bytes())), cipher)
 }
 
 /// Returns the storage engines for a one-off command, which encrypt if the node is configured to.

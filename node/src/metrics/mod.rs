@@ -68,6 +68,7 @@ struct Families {
     compact_misses: ByGroup<Counter>,
     speculation_kept: ByGroup<Counter>,
     speculation_discarded: ByGroup<Counter>,
+    blocks_overlapped: ByGroup<Counter>,
     state_hash_load: ByGroup<Gauge<f64, AtomicU64>>,
     evidence: ByGroup<Counter>,
     block_time: ByGroup<Gauge<f64, AtomicU64>>,
@@ -178,6 +179,7 @@ impl Families {
             compact_misses: Family::default(),
             speculation_kept: Family::default(),
             speculation_discarded: Family::default(),
+            blocks_overlapped: Family::default(),
             state_hash_load: Family::default(),
             evidence: Family::default(),
             block_time: Family::default(),
@@ -306,6 +308,11 @@ impl Families {
             "speculation_discarded",
             "Transactions that ran ahead on another core, and whose result was discarded",
             self.speculation_discarded.clone(),
+        );
+        r.register(
+            "blocks_overlapped",
+            "Blocks that were built or verified while their parent was being written",
+            self.blocks_overlapped.clone(),
         );
         r.register(
             "evidence",
@@ -587,6 +594,10 @@ impl althing_replica::env::Metrics for Metrics {
         let label = self.label();
         f.speculation_kept.get_or_create(&label).inc_by(kept as u64);
         f.speculation_discarded.get_or_create(&label).inc_by(discarded as u64);
+    }
+
+    fn overlapped(&self) {
+        self.families.blocks_overlapped.get_or_create(&self.label()).inc();
     }
 
     fn evidence(&self, _: &Evidence) {

@@ -6,6 +6,7 @@ pub(crate) mod descriptors;
 pub(crate) mod disk;
 pub(crate) mod durable;
 pub(crate) mod log_limit;
+pub(crate) mod memory;
 pub(crate) mod one_line;
 pub(crate) mod pause;
 pub mod telemetry;

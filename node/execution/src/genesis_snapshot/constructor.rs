@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use althing_crypto::StandardSuite;
-use althing_types::genesis::{EvmHash, GAS_LIMIT_DEFAULT, TIMEOUT_MS_DEFAULT};
+use althing_types::genesis::{EvmHash, GAS_LIMIT_DEFAULT, SNAPSHOT_INTERVAL_DEFAULT, TIMEOUT_MS_DEFAULT};
 use althing_types::{Address, Bytes, ChangeSet, GroupId, StateReader};
 use revm::context::{JournalTr, TxEnv};
 use revm::primitives::TxKind;
@@ -48,7 +48,7 @@ pub fn run_constructor(
             gas: GAS_LIMIT_DEFAULT,
             timeout_ms: TIMEOUT_MS_DEFAULT,
             heartbeat_ms: 0,
-            snapshot_interval: 10_000,
+            snapshot_interval: SNAPSHOT_INTERVAL_DEFAULT,
         },
     };
     let never = AtomicBool::new(false);

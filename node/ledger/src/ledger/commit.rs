@@ -26,7 +26,7 @@ pub struct BlockCommit {
     pub receipts: Vec<Receipt>,
     /// The senders, in the order of the transactions.
     pub senders: Vec<Address>,
-    /// The block's state changes and state root, as returned by `Ledger::prepare`.
+    /// The block's state changes and state root, as returned by [`super::Tip::prepare`].
     pub prepared: PreparedState,
     /// The proof that a quorum decided on the block. The consensus verifies its signatures; the ledger does not.
     pub certificate: CommitCertificate,
@@ -50,16 +50,7 @@ impl Ledger {
             return Err(LedgerError::Halted(why.clone()));
         }
         let parent = self.head();
-        check(&self.inner, &parent, &committed)?;
-        let head = Head {
-            height: committed.block.height(),
-            hash: committed.hash,
-            header: committed.block.header.clone(),
-            section: committed.block.section.clone(),
-            transactions_total: parent.transactions_total + committed.receipts.len() as u64,
-            failed_total: parent.failed_total + committed.receipts.iter().filter(|r| !r.succeeded()).count() as u64,
-            next_sealers: committed.next_sealers.clone(),
-        };
+        let head = self.inner.head_after(&parent, &committed)?;
         let sealers_changed = head.next_sealers != parent.next_sealers;
         let mut batch = Batch::with_capacity(16 + committed.receipts.len() * 2 + committed.prepared.layer().size());
         committed.prepared.layer().write(&mut batch);
@@ -98,6 +89,23 @@ impl Ledger {
         self.inner.recent.write().push(recent);
         self.inner.hash_pending_snapshot();
         Ok(head)
+    }
+}
+
+impl Inner {
+    /// Checks a block against its parent, and returns the head that committing it makes.
+    pub(super) fn head_after(&self, parent: &Head, committed: &BlockCommit) -> Result<Head, LedgerError> {
+        check(self, parent, committed)?;
+        let totals = parent.totals_with(&committed.receipts);
+        Ok(Head {
+            height: committed.block.height(),
+            hash: committed.hash,
+            header: committed.block.header.clone(),
+            section: committed.block.section.clone(),
+            transactions_total: totals.transactions,
+            failed_total: totals.failed,
+            next_sealers: committed.next_sealers.clone(),
+        })
     }
 }
 

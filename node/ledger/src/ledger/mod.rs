@@ -1,7 +1,7 @@
 //! The `Ledger` type, whose methods are divided among the submodules.
 //!
 //! - `open`, `genesis_block`: open or create a ledger.
-//! - `prepare`, `net_changes`, `commit`: compute a block's state root, then store the block.
+//! - `tip`, `net_changes`, `commit`: compute a block's state root, then store the block.
 //! - `read`, `recent`, `state_at`, `proof`: read blocks, states and Merkle proofs.
 //! - `logs`, `log_index`, `topic_salt`, `account_index`: search logs and transactions.
 //! - `oldest`, `prune`: track and delete old data.
@@ -15,7 +15,6 @@ mod logs;
 mod net_changes;
 mod oldest;
 mod open;
-mod prepare;
 mod proof;
 mod prune;
 mod read;
@@ -23,13 +22,14 @@ mod recent;
 mod snapshot;
 mod state_at;
 mod state_page;
+mod tip;
 mod topic_salt;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use althing_crypto::Suite;
-use althing_types::{B256, Genesis, HashFn, Header, SealerSet, Section};
+use althing_types::{B256, Genesis, HashFn, Header, Receipt, SealerSet, Section, Totals};
 use parking_lot::{Mutex, RwLock};
 
 use crate::state::{StateCache, StateHasher};
@@ -39,13 +39,13 @@ use recent::RecentBlocks;
 pub use commit::BlockCommit;
 pub use oldest::{Hold, put_oldest, read_oldest};
 pub use open::{OpenOptions, OpenedLedger};
-pub use prepare::PreparedState;
 pub use prune::Sweep;
 pub use read::StoredBlock;
 pub(crate) use snapshot::sealer_history;
 pub use snapshot::{OldBlock, ProvenSealers, SnapshotIndex, Staging, has_receipts};
 pub use state_at::StateAt;
 pub use state_page::{StateItem, StatePage};
+pub use tip::{PreparedState, Tip};
 
 /// The ledger of one group. Clones share it; every method may be called from any thread.
 #[derive(Clone, Debug)]
@@ -77,6 +77,15 @@ impl Head {
     /// Returns the head block's time in milliseconds since 1970.
     pub const fn unix_ms(&self) -> u64 {
         self.section.unix_ms
+    }
+
+    /// Returns the chain's transaction totals after a next block with these receipts.
+    fn totals_with(&self, receipts: &[Receipt]) -> Totals {
+        let failed = receipts.iter().filter(|receipt| !receipt.succeeded());
+        Totals {
+            transactions: self.transactions_total + receipts.len() as u64,
+            failed: self.failed_total + failed.count() as u64,
+        }
     }
 }
 

@@ -394,9 +394,9 @@ impl Inner {
     /// leave a partial ledger.
     fn create(self, node: NodeId, changes: &ChangeSet) -> Result<Ledger, LedgerError> {
         let inner = Arc::new(self);
-        let mut layer = net_changes(&StateAt::new(inner.clone(), 0), &[], changes)?;
+        let mut layer = net_changes(&StateAt::new(inner.clone(), 0), changes)?;
         layer.parent_root = inner.head.read().state_root();
-        inner.compute_root(&mut layer, &[], inner.genesis.protocol_version)?;
+        inner.compute_root(&mut layer, None, inner.genesis.protocol_version)?;
         let block = genesis_block(&inner.genesis, inner.genesis_hash, layer.state_root, inner.hash);
         let hash = block.hash(inner.hash);
         let head = head_of(0, hash, block.header.clone(), block.section.clone(), &inner.genesis);

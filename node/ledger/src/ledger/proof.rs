@@ -27,7 +27,7 @@ impl Ledger {
             .ok_or(LedgerError::Future { found: height, head })?;
         let source = LayeredNodes {
             storage: self.inner.storage.as_ref(),
-            above: &[],
+            unwritten: None,
         };
         let hash = self.inner.hash;
         let key = hash(address.as_slice());

@@ -1,13 +1,15 @@
 //! The state as of one block, readable while later blocks are committed.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, Part, StateError, StateReader, U256};
 
-use super::Inner;
+use super::{Head, Inner};
 use crate::error::StorageResultExt;
+use crate::state::Layer;
 use crate::storage::{Column, Storage};
 use crate::{LedgerError, keys, records};
 
@@ -20,11 +22,56 @@ use crate::{LedgerError, keys, records};
 pub struct StateAt {
     inner: Arc<Inner>,
     height: u64,
+    /// The block at `height`, if the view was created before that block was written.
+    unwritten: Option<Unwritten>,
+}
+
+/// A decided block that the database may still lack.
+#[derive(Clone, Debug)]
+pub(super) struct Unwritten {
+    pub(super) head: Arc<Head>,
+    pub(super) layer: Arc<Layer>,
 }
 
 impl StateAt {
     pub(crate) fn new(inner: Arc<Inner>, height: u64) -> Self {
-        Self { inner, height }
+        Self {
+            inner,
+            height,
+            unwritten: None,
+        }
+    }
+
+    /// Creates a view of the state after the head's child. Whatever that block changes is read from `block`. All other
+    /// values are the same before and after its write, so they can be read at any time.
+    pub(super) fn with_unwritten(inner: Arc<Inner>, block: Unwritten) -> Self {
+        Self {
+            inner,
+            height: block.head.height,
+            unwritten: Some(block),
+        }
+    }
+
+    /// Returns the changes that the database may still lack.
+    pub(super) fn unwritten(&self) -> Option<&Layer> {
+        self.unwritten.as_ref().map(|block| &*block.layer)
+    }
+
+    /// Returns the heights at which the cache agrees with this view, apart from the unwritten changes.
+    fn cache_heights(&self) -> RangeInclusive<u64> {
+        self.height - u64::from(self.unwritten.is_some())..=self.height
+    }
+
+    /// Returns the hash and the time in milliseconds of a block, or `None` if it is above this view.
+    fn block(&self, height: u64) -> Result<Option<(B256, u64)>, LedgerError> {
+        if height > self.height {
+            return Ok(None);
+        }
+        if let Some(Unwritten { head, .. }) = self.unwritten.as_ref().filter(|_| height == self.height) {
+            return Ok(Some((head.hash, head.unix_ms())));
+        }
+        let record = self.inner.header_record(height)?;
+        Ok(record.map(|record| (record.hash, record.section.unix_ms)))
     }
 
     /// Returns the height of the last block whose changes this state includes.
@@ -37,20 +84,22 @@ impl StateAt {
     }
 
     pub(crate) fn read_account(&self, address: &Address) -> Result<Option<Account>, LedgerError> {
-        if let Some(account) = self.inner.cache.account(self.height, address) {
+        let changed = self.unwritten().and_then(|layer| layer.account(address));
+        if let Some(account) = changed.or_else(|| self.inner.cache.account(self.cache_heights(), address)) {
             return Ok(account);
         }
         let account = records::decode_account(address, &self.value(Column::Accounts, address.as_slice())?)?;
-        self.inner.cache.insert_account(self.height, address, account);
+        self.inner.cache.insert_account(self.cache_heights(), address, account);
         Ok(account)
     }
 
     pub(crate) fn read_slot(&self, address: &Address, slot: &U256) -> Result<U256, LedgerError> {
-        if let Some(value) = self.inner.cache.slot(self.height, address, slot) {
+        let changed = self.unwritten().and_then(|layer| layer.slot(address, slot));
+        if let Some(value) = changed.or_else(|| self.inner.cache.slot(self.cache_heights(), address, slot)) {
             return Ok(value);
         }
         let value = records::decode_slot(address, slot, &self.value(Column::Slots, &keys::slot(address, slot))?)?;
-        self.inner.cache.insert_slot(self.height, address, slot, value);
+        self.inner.cache.insert_slot(self.cache_heights(), address, slot, value);
         Ok(value)
     }
 
@@ -75,7 +124,8 @@ impl StateAt {
         if *code_hash == EMPTY_CODE_HASH {
             return Ok(Bytes::new());
         }
-        if let Some(code) = self.inner.cache.code(code_hash) {
+        let added = self.unwritten().and_then(|layer| layer.code.get(code_hash).cloned());
+        if let Some(code) = added.or_else(|| self.inner.cache.code(code_hash)) {
             return Ok(code);
         }
         let stored = self
@@ -103,16 +153,10 @@ impl StateReader for StateAt {
     }
 
     fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
-        if height > self.height {
-            return Ok(None);
-        }
-        Ok(self.inner.header_record(height)?.map(|record| record.hash))
+        Ok(self.block(height)?.map(|(hash, _)| hash))
     }
 
     fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {
-        if height > self.height {
-            return Ok(None);
-        }
-        Ok(self.inner.header_record(height)?.map(|record| record.section.unix_ms))
+        Ok(self.block(height)?.map(|(_, unix_ms)| unix_ms))
     }
 }

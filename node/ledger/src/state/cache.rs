@@ -1,5 +1,7 @@
 //! An in-memory cache of recently used accounts, slots and code, which speeds up the execution of the next block.
 
+use std::ops::RangeInclusive;
+
 use althing_types::{Account, Address, B256, Bytes, U256};
 use lru::LruCache;
 use parking_lot::Mutex;
@@ -69,42 +71,42 @@ impl StateCache {
         self.shard(slot.byte(0))
     }
 
-    pub(crate) fn account(&self, height: u64, address: &Address) -> Option<Option<Account>> {
+    pub(crate) fn account(&self, heights: RangeInclusive<u64>, address: &Address) -> Option<Option<Account>> {
         let mut shard = self.of_account(address)?.lock();
-        if shard.height == height {
+        if heights.contains(&shard.height) {
             shard.accounts.get(address).copied()
         } else {
             None
         }
     }
 
-    pub(crate) fn slot(&self, height: u64, address: &Address, slot: &U256) -> Option<U256> {
+    pub(crate) fn slot(&self, heights: RangeInclusive<u64>, address: &Address, slot: &U256) -> Option<U256> {
         let mut shard = self.of_slot(slot)?.lock();
-        if shard.height == height {
+        if heights.contains(&shard.height) {
             shard.slots.get(&(*address, *slot)).copied()
         } else {
             None
         }
     }
 
-    /// Caches an account that was read at `height`. Does nothing if the cache is at another height.
-    pub(crate) fn insert_account(&self, height: u64, address: &Address, account: Option<Account>) {
+    /// Caches an account whose value is the same at all `heights`. Does nothing if the cache is at another height.
+    pub(crate) fn insert_account(&self, heights: RangeInclusive<u64>, address: &Address, account: Option<Account>) {
         if let Some(mut shard) = self
             .of_account(address)
             .map(|shard| shard.lock())
-            .filter(|s| s.height == height)
+            .filter(|shard| heights.contains(&shard.height))
         {
             shard.accounts.put(*address, account);
             shard.trim(self.entries_per_shard);
         }
     }
 
-    /// Caches a slot that was read at `height`. Does nothing if the cache is at another height.
-    pub(crate) fn insert_slot(&self, height: u64, address: &Address, slot: &U256, value: U256) {
+    /// Caches a slot whose value is the same at all `heights`. Does nothing if the cache is at another height.
+    pub(crate) fn insert_slot(&self, heights: RangeInclusive<u64>, address: &Address, slot: &U256, value: U256) {
         if let Some(mut shard) = self
             .of_slot(slot)
             .map(|shard| shard.lock())
-            .filter(|s| s.height == height)
+            .filter(|shard| heights.contains(&shard.height))
         {
             shard.slots.put((*address, *slot), value);
             shard.trim(self.entries_per_shard);
@@ -199,20 +201,20 @@ mod tests {
         let cache = StateCache::new(1 << 20, 1);
         let address = Address::ZERO;
         let slot = U256::from(7);
-        cache.insert_slot(1, &address, &slot, U256::from(1));
-        assert_eq!(cache.slot(1, &address, &slot), Some(U256::from(1)));
+        cache.insert_slot(1..=1, &address, &slot, U256::from(1));
+        assert_eq!(cache.slot(1..=1, &address, &slot), Some(U256::from(1)));
         cache.advance(&layer(2, 7, 2));
-        assert_eq!(cache.slot(1, &address, &slot), None);
-        cache.insert_slot(1, &address, &slot, U256::from(1));
-        assert_eq!(cache.slot(2, &address, &slot), Some(U256::from(2)));
+        assert_eq!(cache.slot(1..=1, &address, &slot), None);
+        cache.insert_slot(1..=1, &address, &slot, U256::from(1));
+        assert_eq!(cache.slot(2..=2, &address, &slot), Some(U256::from(2)));
     }
 
     #[test]
     fn the_cache_stays_within_its_bytes() {
         let cache = StateCache::new(SHARDS * ENTRY_BYTES * 2 * 3, 0);
         for slot in 0..1000 {
-            cache.insert_slot(0, &Address::ZERO, &U256::from(slot), U256::from(1));
-            cache.insert_account(0, &Address::with_last_byte(slot as u8), None);
+            cache.insert_slot(0..=0, &Address::ZERO, &U256::from(slot), U256::from(1));
+            cache.insert_account(0..=0, &Address::with_last_byte(slot as u8), None);
         }
         let entries = |shard: &Mutex<Shard>| {
             let shard = shard.lock();

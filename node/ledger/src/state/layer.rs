@@ -1,7 +1,6 @@
 //! A *layer* holds the net state changes of one uncommitted block, together with the values that they replace.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use althing_types::{Account, Address, B256, Bytes, SnapshotCommitment, U256};
 
@@ -98,15 +97,15 @@ impl Layer {
     }
 }
 
-/// A source of trie nodes that looks in uncommitted blocks first, and then in the database.
+/// A source of trie nodes that looks in an unwritten block first, and then in the database.
 pub(crate) struct LayeredNodes<'a> {
     pub(crate) storage: &'a dyn Storage,
-    pub(crate) above: &'a [Arc<Layer>],
+    pub(crate) unwritten: Option<&'a Layer>,
 }
 
 impl NodeSource for LayeredNodes<'_> {
     fn node(&self, hash: &B256) -> Result<Vec<u8>, LedgerError> {
-        if let Some(node) = self.above.iter().rev().find_map(|layer| layer.nodes.get(hash)) {
+        if let Some(node) = self.unwritten.and_then(|layer| layer.nodes.get(hash)) {
             return Ok(node.clone());
         }
         let node = self

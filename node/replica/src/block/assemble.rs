@@ -16,7 +16,7 @@ use althing_execution::{
     execute_block_on, governance,
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
-use althing_ledger::{Ledger, LedgerError, PreparedState};
+use althing_ledger::{Ledger, LedgerError, PreparedState, Tip};
 use althing_types::permissions::Grantees;
 use althing_types::{
     Address, B256, Block, Bytes, HaltCause, Header, NodeId, RecoveredTransaction, SealerSet, Section, StateReader,
@@ -60,15 +60,6 @@ pub struct SealedBlock {
     /// The CPU time that executing the block took on this node, in seconds, excluding speculative work that was
     /// discarded.
     pub(crate) seconds: f64,
-}
-
-/// The block on top of which a new block is built or verified.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Parent {
-    pub height: u64,
-    pub hash: B256,
-    /// The parent block's timestamp, in milliseconds since the Unix epoch.
-    pub unix_ms: u64,
 }
 
 /// A block could not be built or verified.
@@ -234,39 +225,28 @@ impl Assembler {
     }
 
     /// Validates and returns the quorum-recovery document in the first transaction of `block`, or `None` if there is
-    /// none. `parent` must be the ledger's head. A block that records a recovery is certified by the sealers that the
+    /// none. A block that records a recovery is certified by the sealers that the
     /// recovery names.
-    pub(crate) fn carried(
-        &self,
-        ledger: &Ledger,
-        parent: &Parent,
-        block: &Block,
-    ) -> Result<Option<BlockRecovery>, AssembleError> {
-        self.carried_in(ledger, parent, block.transactions.first())
+    pub(crate) fn carried(&self, tip: &Tip, block: &Block) -> Result<Option<BlockRecovery>, AssembleError> {
+        self.carried_in(tip, block.transactions.first())
     }
 
-    fn carried_in(
-        &self,
-        ledger: &Ledger,
-        parent: &Parent,
-        first: Option<&Arc<Transaction>>,
-    ) -> Result<Option<BlockRecovery>, AssembleError> {
+    fn carried_in(&self, tip: &Tip, first: Option<&Arc<Transaction>>) -> Result<Option<BlockRecovery>, AssembleError> {
         let invalid_recovery = |fault: RecoveryRefusal| invalid(format!("it begins with an invalid recovery: {fault}"));
         let Some(recovery) = carried_recovery(first).map_err(invalid_recovery)? else {
             return Ok(None);
         };
-        let state =
-            governance(&ledger.state_latest()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
+        let state = governance(tip.state()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
         let state = state.ok_or_else(|| invalid_recovery(RecoveryRefusal::NoCommittee))?;
         let suite = self.suite.as_ref();
-        check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(invalid_recovery)?;
+        check_recovery(&state, &recovery, (tip.head().height, tip.head().hash), suite).map_err(invalid_recovery)?;
         Ok(Some(BlockRecovery {
             digest: recovery.digest(suite.hash_fn()),
             sealers: recovery.sealers,
         }))
     }
 
-    /// Builds a block on the ledger's head from `first`, if given, and as many of the offered transactions as fit.
+    /// Builds a block on `tip` from `first`, if given, and as many of the offered transactions as fit.
     /// `wall_ms` is the leader's wall clock. Returns the block, the transactions that had to be left out, and the CPU
     /// time of each stage.
     ///
@@ -275,21 +255,20 @@ impl Assembler {
     /// Fails if `first` cannot be included, or with a fatal error such as unreadable state.
     pub fn build(
         &self,
-        ledger: &Ledger,
-        parent: &Parent,
+        tip: &Tip,
         first: Option<RecoveredTransaction>,
         offered: Offer,
         proposer: &NodeId,
         wall_ms: u64,
     ) -> Result<(SealedBlock, Exclusions, StageTimes), AssembleError> {
-        let carried = self.carried_in(ledger, parent, first.as_ref().map(|first| &first.transaction))?;
-        let unix_ms = block_ms(ledger, parent.unix_ms, carried.as_ref(), proposer, wall_ms);
+        let carried = self.carried_in(tip, first.as_ref().map(|first| &first.transaction))?;
+        let parent = tip.head();
+        let unix_ms = block_ms(tip, carried.as_ref(), proposer, wall_ms);
         let config = self.active_config.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
         let budget = (self.time_budget)(context.limits.execution_ms());
         let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
-        let latest = ledger.state_latest();
-        let state = Stubbed::new(&rules, &latest).map_err(ExecutionError::State)?;
+        let state = Stubbed::new(&rules, tip.state()).map_err(ExecutionError::State)?;
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = self.clock.cpu_timer();
         let workers = self.parallelism.workers(self.clock.monotonic());
@@ -302,7 +281,7 @@ impl Assembler {
         state.add_to(&mut executed.changes);
         let ExecutionTime { total: execute, useful } =
             self.parallelism.record(report, cpu.seconds(), self.clock.monotonic());
-        let (mut sealed, times) = self.seal(ledger, parent, unix_ms, proposer, transactions, executed, None)?;
+        let (mut sealed, times) = self.seal(tip, unix_ms, proposer, transactions, executed, None)?;
         sealed.seconds = useful;
         Ok((
             sealed,
@@ -315,7 +294,7 @@ impl Assembler {
         ))
     }
 
-    /// Executes `block` on the ledger's head and checks that its header matches the result. `recovered` holds the
+    /// Executes `block` on `tip` and checks that its header matches the result. `recovered` holds the
     /// block's transactions with their senders.
     ///
     /// # Errors
@@ -324,8 +303,7 @@ impl Assembler {
     /// state.
     pub fn verify(
         &self,
-        ledger: &Ledger,
-        parent: &Parent,
+        tip: &Tip,
         block: &Block,
         recovered: Vec<RecoveredTransaction>,
         cancel: &AtomicBool,
@@ -335,9 +313,9 @@ impl Assembler {
             .section
             .proposer()
             .ok_or_else(|| invalid("it names no proposer"))?;
-        let carried = self.carried(ledger, parent, block)?;
-        check_turn(ledger, parent.unix_ms, carried.as_ref(), &proposer, unix_ms)
-            .map_err(|error| invalid(error.to_string()))?;
+        let carried = self.carried(tip, block)?;
+        let parent = tip.head();
+        check_turn(tip, carried.as_ref(), &proposer, unix_ms).map_err(|error| invalid(error.to_string()))?;
         let context = self.context(
             parent.height + 1,
             unix_ms,
@@ -345,8 +323,7 @@ impl Assembler {
             &self.active_config.config(),
         );
         let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
-        let latest = ledger.state_latest();
-        let state = Stubbed::new(&rules, &latest).map_err(ExecutionError::State)?;
+        let state = Stubbed::new(&rules, tip.state()).map_err(ExecutionError::State)?;
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = self.clock.cpu_timer();
         let workers = self.parallelism.workers(self.clock.monotonic());
@@ -357,7 +334,7 @@ impl Assembler {
         drop(used);
         // Decoding has already checked the transactions against this root.
         let root = Some(block.header.transactions_root);
-        let (mut sealed, times) = self.seal(ledger, parent, unix_ms, &proposer, recovered, executed, root)?;
+        let (mut sealed, times) = self.seal(tip, unix_ms, &proposer, recovered, executed, root)?;
         sealed.seconds = useful;
         match difference(&sealed.block, block) {
             None => Ok((
@@ -374,8 +351,7 @@ impl Assembler {
 
     fn seal(
         &self,
-        ledger: &Ledger,
-        parent: &Parent,
+        tip: &Tip,
         unix_ms: u64,
         proposer: &NodeId,
         transactions: Vec<RecoveredTransaction>,
@@ -384,16 +360,17 @@ impl Assembler {
     ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let cpu = self.clock.cpu_timer();
         let protocol_version = self.active_config.config().protocol_version;
-        let prepared = ledger.prepare(None, protocol_version, &executed.changes)?;
+        let parent = tip.head();
+        let prepared = tip.prepare(protocol_version, &executed.changes)?;
         let state_root = cpu.seconds();
-        let governance = changed_governance(&ledger.state_latest(), &executed.changes);
+        let governance = changed_governance(tip.state(), &executed.changes);
         let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
         let next_config = self.active_config.after(governance.as_ref());
         let next_readers = governance.as_ref().map(ActiveConfig::readers_in);
         let next_members = governance.as_ref().map(members);
         let first = transactions.first().map(|recovered| &recovered.transaction);
-        let carried = self.carried_in(ledger, parent, first)?;
-        let next_sealers = governance.map_or_else(|| ledger.head().next_sealers.clone(), |found| found.sealers());
+        let carried = self.carried_in(tip, first)?;
+        let next_sealers = governance.map_or_else(|| parent.next_sealers.clone(), |found| found.sealers());
         if carried.as_ref().is_some_and(|carried| carried.sealers != next_sealers) {
             return Err(invalid("the recovery it begins with was not carried out"));
         }
@@ -406,7 +383,7 @@ impl Assembler {
             prepared.state_root(),
             transactions_root,
         );
-        let snapshots = ledger
+        let snapshots = tip
             .snapshots()
             .next(parent.height + 1, self.active_config.config().snapshot_interval);
         let section = Section {
@@ -416,9 +393,9 @@ impl Assembler {
             next_sealers: next_sealers.hash(hash_fn),
             genesis: None,
             proof_roots: Some(roots.proofs),
-            totals: ledger.next_totals(&executed.receipts),
+            totals: tip.next_totals(&executed.receipts),
             snapshot: prepared.snapshot(),
-            snapshot_schedule: (snapshots != ledger.genesis().snapshots()).then_some(snapshots),
+            snapshot_schedule: (snapshots != tip.genesis().snapshots()).then_some(snapshots),
         };
         let header = Header {
             parent_hash: parent.hash,

@@ -19,7 +19,7 @@ use althing_types::{
     RecoveredTransaction, Recovery, SealerSet, Transaction, U256,
 };
 
-use crate::block::assemble::{AssembleError, Assembler, Parent, SealedBlock};
+use crate::block::assemble::{AssembleError, Assembler, SealedBlock};
 use crate::block::blocks::{BlockCache, read};
 use crate::block::parallel::Parallelism;
 use crate::block::time_budget::TimeBudget;
@@ -83,15 +83,6 @@ impl Fixture {
         }
     }
 
-    fn parent(&self) -> Parent {
-        let head = self.ledger.head();
-        Parent {
-            height: head.height,
-            hash: head.hash,
-            unix_ms: head.unix_ms(),
-        }
-    }
-
     /// The account's next transactions. Its nonce advances only when a block is written.
     fn transactions(&self, calls: &[(Address, Vec<u8>)]) -> Vec<RecoveredTransaction> {
         let chain_id = self.ledger.genesis().evm_chain_id;
@@ -106,7 +97,7 @@ impl Fixture {
     }
 
     pub(crate) fn build(&self, assembler: &Assembler, offered: &[RecoveredTransaction]) -> SealedBlock {
-        let built = assembler.build(&self.ledger, &self.parent(), None, offered.into(), &sealer(), 0);
+        let built = assembler.build(&self.ledger.tip(), None, offered.into(), &sealer(), 0);
         built.unwrap().0
     }
 
@@ -116,13 +107,9 @@ impl Fixture {
             transaction: Arc::clone(transaction),
             sender: *sender,
         });
-        let found = self.assembler.verify(
-            &self.ledger,
-            &self.parent(),
-            &sealed.block,
-            recovered.collect(),
-            &NOT_CANCELLED,
-        );
+        let found = self
+            .assembler
+            .verify(&self.ledger.tip(), &sealed.block, recovered.collect(), &NOT_CANCELLED);
         found.map(drop)
     }
 
@@ -301,7 +288,7 @@ fn voted_config_is_read_from_the_ledger_after_a_restart() {
 
 /// A call of `recover` for the newest block, without committee signatures.
 pub(crate) fn unsigned_recovery(fixture: &Fixture) -> RecoveredTransaction {
-    let head = fixture.parent();
+    let head = fixture.ledger.head();
     let recovery = Recovery {
         genesis: fixture.ledger.genesis_hash(),
         group: fixture.ledger.genesis().group_id,
@@ -328,7 +315,7 @@ fn recovered_block_begins_with_the_signed_recovery() {
         threshold: 50,
     };
     let fixture = Fixture::of(&Genesis { committee, ..genesis() });
-    let head = fixture.parent();
+    let head = fixture.ledger.head();
     let mut recovery = Recovery {
         genesis: fixture.ledger.genesis_hash(),
         group: fixture.ledger.genesis().group_id,
@@ -349,7 +336,7 @@ fn recovered_block_begins_with_the_signed_recovery() {
     assert_eq!(limit, recovery.recovered_height());
     let built = fixture
         .assembler
-        .build(&fixture.ledger, &head, Some(first), Offer::default(), &sealer(), 0);
+        .build(&fixture.ledger.tip(), Some(first), Offer::default(), &sealer(), 0);
     let (sealed, ..) = built.unwrap();
     let carried = sealed.carried.as_ref().map(|carried| carried.digest);
     assert_eq!(carried, Some(recovery.digest(suite().hash_fn())));
@@ -362,10 +349,9 @@ fn block_is_refused_when_its_recovery_is_invalid() {
     let fixture = Fixture::new();
     let first = unsigned_recovery(&fixture);
     let ledger = &fixture.ledger;
-    let parent = fixture.parent();
     let built = fixture
         .assembler
-        .build(ledger, &parent, Some(first), Offer::default(), &sealer(), 0);
+        .build(&ledger.tip(), Some(first), Offer::default(), &sealer(), 0);
     let why = built.map(drop).unwrap_err().to_string();
     assert!(
         why.contains("invalid recovery") && why.contains("without a committee"),
@@ -466,10 +452,9 @@ fn later_nonces_are_kept_when_deployment_takes_a_nonce() {
     let mut offered = vec![fisco(1, 500, TxKind::Create, &[])];
     offered.extend(fixture.transfers(2));
     let ledger = &fixture.ledger;
-    let parent = fixture.parent();
     let built = fixture
         .assembler
-        .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
+        .build(&ledger.tip(), None, offered[..].into(), &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
     let included: Vec<_> = sealed.block.transactions.iter().map(|t| t.hash()).collect();
     assert_eq!(
@@ -490,10 +475,9 @@ fn unusable_transactions_are_reported_to_the_pool() {
     fixture.write(sealed);
     let offered = [call(7, b""), fisco(8, 1, TxKind::Create, &[]), call(9, b"")];
     let ledger = &fixture.ledger;
-    let parent = fixture.parent();
     let built = fixture
         .assembler
-        .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
+        .build(&ledger.tip(), None, offered[..].into(), &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
     assert_eq!(sealed.block.transactions.len(), 1);
     assert_eq!(
@@ -510,7 +494,7 @@ fn randomids_of_another_height_make_no_block() {
     fixture.assembler.used().follow(vec![]);
     let built = fixture
         .assembler
-        .build(&fixture.ledger, &fixture.parent(), None, Offer::default(), &sealer(), 0);
+        .build(&fixture.ledger.tip(), None, Offer::default(), &sealer(), 0);
     let why = built.map(drop).unwrap_err();
     assert!(matches!(why, AssembleError::Fatal(_)), "{why}");
 }
@@ -554,14 +538,9 @@ fn a_transaction_that_takes_too_long_is_left_out() {
     let hashes = alloy_primitives::hex!("5b6180006000205060005600");
     let slow = signed(chain_id, 0, TxKind::Create, gas, &hashes);
     let hash = slow.transaction.hash();
-    let built = fixture.assembler.build(
-        &fixture.ledger,
-        &fixture.parent(),
-        None,
-        [slow][..].into(),
-        &sealer(),
-        0,
-    );
+    let built = fixture
+        .assembler
+        .build(&fixture.ledger.tip(), None, [slow][..].into(), &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
     assert!(sealed.block.transactions.is_empty());
     let interrupted = exclusions.interrupted.unwrap();
@@ -580,7 +559,7 @@ fn block_leaves_out_a_client_when_its_allowance_is_used() {
     let offer = Offer::new(waiting, [(greedy, 1), (other, u64::MAX)].into());
     let built = fixture
         .assembler
-        .build(&fixture.ledger, &fixture.parent(), None, offer, &sealer(), 0);
+        .build(&fixture.ledger.tip(), None, offer, &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
     let included: Vec<_> = sealed.block.transactions.iter().map(|one| one.hash()).collect();
     assert_eq!(included, expected);
@@ -597,7 +576,7 @@ fn client_is_charged_for_the_time_of_its_speculation() {
     let assembler = new_assembler(&fixture.ledger).with_parallelism(Parallelism::on(Some(workers)));
     let waiting = (0..30).map(|id| (Origin::client(1), call(id, b""))).collect();
     let offer = Offer::new(waiting, [(Origin::client(1), 900_000)].into());
-    let built = assembler.build(&fixture.ledger, &fixture.parent(), None, offer, &sealer(), 0);
+    let built = assembler.build(&fixture.ledger.tip(), None, offer, &sealer(), 0);
     let (sealed, ..) = built.unwrap();
     assert_eq!(sealed.block.transactions.len(), 2, "the first runs in order");
     fixture.verify(&sealed).unwrap();

@@ -50,7 +50,7 @@ impl UsedIds {
     }
 
     /// Returns the randomids (random nonces) of the FISCO transactions in `block`. Pass them to [`Self::follow`] once
-    /// the block is written.
+    /// the block is decided.
     pub(crate) fn of_block(&self, block: &Block, senders: &[Address]) -> Vec<RandomId> {
         let rows = block.transactions.iter().zip(senders);
         rows.filter_map(|(transaction, sender)| {
@@ -60,7 +60,7 @@ impl UsedIds {
         .collect()
     }
 
-    /// Adds the randomids (FISCO's random nonces) of a newly written block.
+    /// Adds the randomids (FISCO's random nonces) of a newly decided block.
     pub(crate) fn follow(&self, block: Vec<RandomId>) {
         self.ids.write().follow(block);
     }

@@ -68,7 +68,8 @@ impl OpenReplica {
         let shared = || Arc::clone(&context);
         let adopted = AdoptedRecovery::in_log(&records, &context.ledger.head(), &*env.suite);
 
-        let executor = Executor::new(shared(), queues.jobs, spec.installed.clone(), adopted.clone());
+        let (executor, writer) = Executor::new(shared(), queues.jobs, spec.installed.clone(), adopted.clone());
+        context.spawn(TaskKind::Writer, || writer)?;
         context.spawn(TaskKind::Executor, || executor)?;
         let driver = Driver::new(
             shared(),

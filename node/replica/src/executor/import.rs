@@ -79,7 +79,7 @@ impl Executor {
         before: Option<&DriverEvent>,
     ) -> Result<Option<DriverEvent>, ImportError> {
         let suite = Arc::clone(&self.context.suite);
-        let head = self.head();
+        let head = self.context.ledger.head();
         if synced.certificate.height <= head.height {
             return Ok(None);
         }
@@ -124,7 +124,7 @@ impl Executor {
             hash,
             unix_ms: block.section.unix_ms,
         };
-        if !self.write(sealed, certificate.clone()) {
+        if !self.writer.write(self.decide(sealed, certificate.clone())) {
             return Err(ImportError::Fatal(HaltReason::internal(
                 "the block could not be written",
             )));

@@ -1,34 +1,37 @@
 //! The executor task of a group, which builds, executes, commits and imports blocks.
 //!
 //! It takes jobs from the consensus and sync tasks in the order of their arrival. The result of executing a proposal is
-//! cached, so that committing it needs no second execution. No other task appends blocks to the ledger.
+//! cached, so that committing it needs no second execution.
+//!
+//! While further transactions wait, a second task writes each decided block, and the executor builds or verifies the
+//! next one meanwhile (ADR 0105). It withholds the answer until the write has succeeded. The consensus therefore gets
+//! the same events in the same order as without the overlap, and never votes on a block whose parent is not durable.
 
 mod import;
 mod progress;
 mod recovery;
+mod writer;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Slot};
-use althing_ledger::BlockCommit;
+use althing_ledger::{BlockCommit, Tip};
 use althing_replication::gossip::GossipEvent;
-use althing_types::events::GroupEvent;
 use althing_types::{B256, Block, CommitCertificate, RecoveredTransaction};
-use tracing::{debug, info, warn};
+use tracing::{debug, warn};
 
-use self::progress::{CommitCounts, Progress};
-use crate::block::assemble::{AssembleError, Parent, SealedBlock, StageTimes};
+use self::writer::{Decided, Writer, WriterTask};
+use crate::block::assemble::{AssembleError, Exclusions, SealedBlock, StageTimes};
 use crate::context::Context;
 use crate::event::DriverEvent;
 use crate::halt_reason::HaltReason;
 use crate::job::Job;
 use crate::queue::Events;
 use crate::recovery::{AdoptedRecovery, RecoveryFile};
-use crate::sync::SyncEvent;
 use crate::task::{NextPoll, Task};
-use crate::txpool::{Cost, costs_of, taken_by};
+use crate::txpool::{Cost, Taken, costs_of, taken_by};
 
 /// The maximum number of executed but uncommitted blocks in the cache. The consensus discards those that it no longer
 /// needs.
@@ -47,40 +50,96 @@ pub(crate) struct Executor {
     /// The quorum-recovery document that this node has adopted, according to its vote log.
     adopted: Option<AdoptedRecovery>,
     candidates: HashMap<B256, SealedBlock>,
-    progress: Progress,
+    writer: Arc<Writer>,
+    overlap: Option<Overlap>,
+    /// The oldest job, if it has left the queue but must wait for the writer task.
+    postponed: Option<Job>,
+}
+
+/// The executor's state while the writer task writes a block.
+struct Overlap {
+    /// That block, as the parent of the next.
+    tip: Tip,
+    taken: Arc<Taken>,
+    /// The answer to the one job that has been done on top of it.
+    answer: Option<Answer>,
+}
+
+/// The result of building or verifying a block.
+struct Answer {
+    event: DriverEvent,
+    /// The transactions that were left out of a block that was built.
+    exclusions: Exclusions,
 }
 
 impl Task for Executor {
     fn poll(&mut self) -> NextPoll {
         let context = &self.context;
+        // A write that fails halts the group before it ends, so the order of these two reads matters.
+        let is_writing = self.writer.is_busy();
         let is_halted = context.halt.reason().is_some();
         let is_ahead = context.driver.is_nearly_full() || context.sync.is_nearly_full();
         if is_ahead && !is_halted && !context.is_stopping() {
             return NextPoll::At(context.clock.monotonic_ms() + BACKPRESSURE_MS);
         }
-        match self.jobs.try_recv().map(|job| *job) {
-            Ok(Job::Stop) => return NextPoll::Never,
-            Ok(job) if !is_halted => self.work(job),
-            Ok(_) | Err(_) => {}
+        if !is_writing && !is_halted {
+            self.end_overlap();
+        }
+        let next = self.postponed.take();
+        match next.or_else(|| self.jobs.try_recv().ok().map(|job| *job)) {
+            Some(Job::Stop) => return NextPoll::Never,
+            Some(_) | None if is_halted => {}
+            Some(job) if self.must_wait(&job) => {
+                self.postponed = Some(job);
+                return NextPoll::WhenWoken;
+            }
+            Some(job) => self.work(job),
+            None => {}
         }
         NextPoll::new(!self.jobs.is_empty(), None)
     }
 }
 
+impl Drop for Executor {
+    fn drop(&mut self) {
+        self.writer.stop();
+    }
+}
+
 impl Executor {
+    /// Creates the executor and its writer task. The caller must start both.
     pub(crate) fn new(
         context: Arc<Context>,
         jobs: Events<Job>,
         installed: RecoveryFile,
         adopted: Option<AdoptedRecovery>,
-    ) -> Self {
-        Self {
+    ) -> (Self, WriterTask) {
+        let (writer, task) = Writer::new(Arc::clone(&context));
+        let executor = Self {
             context,
             jobs,
             installed,
             adopted,
             candidates: HashMap::new(),
-            progress: Progress::default(),
+            writer,
+            overlap: None,
+            postponed: None,
+        };
+        (executor, task)
+    }
+
+    /// Returns whether a job must wait until the writer task has finished.
+    fn must_wait(&self, job: &Job) -> bool {
+        self.overlap.as_ref().is_some_and(|overlap| {
+            let may_overlap = matches!(job, Job::Build { .. } | Job::Execute { .. } | Job::Discard(_));
+            !may_overlap || overlap.answer.is_some()
+        })
+    }
+
+    /// Gives the answer that was withheld while a block was being written, if there is one.
+    fn end_overlap(&mut self) {
+        if let Some(answer) = self.overlap.take().and_then(|overlap| overlap.answer) {
+            self.answer(answer);
         }
     }
 
@@ -91,8 +150,22 @@ impl Executor {
                 slot,
                 parent,
                 may_be_empty,
-            } => self.build(slot, parent, may_be_empty),
-            Job::Execute { parent, candidate } => self.execute(parent, &candidate),
+            } => match self.build(slot, parent, may_be_empty) {
+                Ok((built, exclusions)) => {
+                    let event = DriverEvent::Built { slot, built };
+                    self.answer(Answer { event, exclusions });
+                }
+                Err(why) => self.fatal("build a block", why),
+            },
+            Job::Execute { parent, candidate } => match self.execute(parent, &candidate) {
+                Ok(outcome) => {
+                    let hash = candidate.hash;
+                    let event = DriverEvent::Executed { hash, outcome };
+                    let exclusions = Exclusions::default();
+                    self.answer(Answer { event, exclusions });
+                }
+                Err(why) => self.fatal("execute a block", why),
+            },
             Job::Discard(hash) => {
                 self.candidates.remove(&hash);
             }
@@ -106,12 +179,11 @@ impl Executor {
         }
     }
 
-    fn head(&self) -> Parent {
-        let head = self.context.ledger.head();
-        Parent {
-            height: head.height,
-            hash: head.hash,
-            unix_ms: head.unix_ms(),
+    /// Returns the parent of the next block: the block that is being written, or else the ledger's head.
+    fn tip(&self) -> Tip {
+        match &self.overlap {
+            Some(overlap) => overlap.tip.clone(),
+            None => self.context.ledger.tip(),
         }
     }
 
@@ -120,53 +192,71 @@ impl Executor {
     }
 
     fn fatal(&self, action: &str, reason: HaltReason) {
-        self.context.halt.halt(reason.context(action));
-        self.notify(DriverEvent::Halted);
+        self.context.fail(reason.context(action));
     }
 
-    fn build(&mut self, slot: Slot, parent: Head, may_be_empty: bool) {
-        let head = self.head();
-        if head.hash != parent.hash {
+    /// Passes an answer to the pool and the consensus, or withholds it while the block's parent is being written.
+    ///
+    /// The pool must wait too. Until then it may accept a copy of a transaction that the parent includes, and dropping
+    /// that copy as unusable would also drop its sender's later transactions.
+    fn answer(&mut self, answer: Answer) {
+        if let Some(overlap) = &mut self.overlap {
+            overlap.answer = Some(answer);
+            return;
+        }
+        let Answer { event, exclusions } = answer;
+        let context = &self.context;
+        context.pool.with(|pool| {
+            if let Some(interrupted) = exclusions.interrupted {
+                // Charging the time delays this client's next transaction.
+                let cost = Cost::new(interrupted.micros, 0, 0, &context.assembler.active_config().limits());
+                pool.charge(std::iter::once((interrupted.sender, cost)));
+                let hash = interrupted.hash;
+                if interrupted.was_alone && pool.was_too_long(hash) {
+                    warn!(%hash, "a transaction takes more time than a block may, and is dropped");
+                }
+            }
+            exclusions.unusable.iter().for_each(|hash| pool.drop_unusable(hash));
+        });
+        self.notify(event);
+    }
+
+    /// Builds a block from the pool. Returns it, unless there is none to propose, and the transactions that were left out.
+    fn build(
+        &mut self,
+        slot: Slot,
+        parent: Head,
+        may_be_empty: bool,
+    ) -> Result<(Option<BuiltBlock>, Exclusions), HaltReason> {
+        let nothing = Ok((None, Exclusions::default()));
+        let tip = self.tip();
+        if tip.head().hash != parent.hash {
             debug!(
                 height = slot.height,
                 "the parent is no longer the head, nothing is built on it"
             );
-            return self.notify(DriverEvent::Built { slot, built: None });
+            return nothing;
         }
         let context = &self.context;
         let count = context.assembler.active_config().config().transactions;
-        let offered = context.pool.offer(count as usize);
+        let unwritten = self.overlap.as_ref().map(|overlap| &*overlap.taken);
+        let offered = context.pool.offer(count as usize, unwritten);
         let first = self.first(slot);
         if offered.is_empty() && !may_be_empty && first.is_none() {
-            return self.notify(DriverEvent::Built { slot, built: None });
+            return nothing;
         }
         context.gossip.send(GossipEvent::Building);
         let wall_ms = context.clock.unix_ms();
-        let built = context
-            .assembler
-            .build(&context.ledger, &head, first, offered, &context.own, wall_ms);
-        match built {
+        match context.assembler.build(&tip, first, offered, &context.own, wall_ms) {
             Ok((sealed, exclusions, times)) => {
-                context.pool.with(|pool| {
-                    if let Some(interrupted) = exclusions.interrupted {
-                        // Charging the time delays this client's next transaction.
-                        let cost = Cost::new(interrupted.micros, 0, 0, &context.assembler.active_config().limits());
-                        pool.charge(std::iter::once((interrupted.sender, cost)));
-                        let hash = interrupted.hash;
-                        if interrupted.was_alone && pool.was_too_long(hash) {
-                            warn!(%hash, "a transaction takes more time than a block may, and is dropped");
-                        }
-                    }
-                    exclusions.unusable.iter().for_each(|hash| pool.drop_unusable(hash));
-                });
                 self.record(times);
                 let built = (may_be_empty || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
-                self.notify(DriverEvent::Built { slot, built });
+                Ok((built, exclusions))
             }
-            Err(AssembleError::Fatal(why)) => self.fatal("build a block", why),
+            Err(AssembleError::Fatal(why)) => Err(why),
             Err(other) => {
                 warn!(height = slot.height, "no block was built: {other}");
-                self.notify(DriverEvent::Built { slot, built: None });
+                nothing
             }
         }
     }
@@ -190,7 +280,7 @@ impl Executor {
 
     fn insert(&mut self, sealed: SealedBlock) {
         if self.candidates.len() >= CANDIDATES_MAX {
-            let height = self.context.ledger.head().height;
+            let height = self.tip().head().height;
             self.candidates.retain(|_, old| old.block.height() > height);
         }
         if self.candidates.len() < CANDIDATES_MAX {
@@ -198,11 +288,11 @@ impl Executor {
         }
     }
 
-    fn execute(&mut self, parent: B256, candidate: &Candidate) {
+    fn execute(&mut self, parent: B256, candidate: &Candidate) -> Result<Outcome, HaltReason> {
         let hash = candidate.hash;
         let outcome = match self.candidates.get(&hash) {
             Some(known) => self.check_recovery(known).map(|()| known.next_sealers.clone()),
-            None if parent != self.head().hash => Err(AssembleError::Invalid(
+            None if parent != self.tip().head().hash => Err(AssembleError::Invalid(
                 "its parent is not the head of this node".to_owned(),
             )),
             None => self
@@ -215,17 +305,15 @@ impl Executor {
                 }),
         };
         self.context.execution.end();
-        let outcome = match outcome {
-            Ok(next_sealers) => Outcome::Valid { next_sealers },
-            Err(AssembleError::Fatal(why)) => return self.fatal("execute a block", why),
+        match outcome {
+            Ok(next_sealers) => Ok(Outcome::Valid { next_sealers }),
+            Err(AssembleError::Fatal(why)) => Err(why),
             Err(other) => {
                 warn!(height = candidate.height, %hash, "a proposal is not voted for: {other}");
-                Outcome::Invalid {
-                    reason: other.to_string(),
-                }
+                let reason = other.to_string();
+                Ok(Outcome::Invalid { reason })
             }
-        };
-        self.notify(DriverEvent::Executed { hash, outcome });
+        }
     }
 
     fn verify(&self, candidate: &Candidate, cancel: &AtomicBool) -> Result<SealedBlock, AssembleError> {
@@ -240,9 +328,7 @@ impl Executor {
     fn verify_block(&self, block: &Block, cancel: &AtomicBool) -> Result<SealedBlock, AssembleError> {
         let context = &self.context;
         let recovered = self.senders(block)?;
-        let (sealed, times) = context
-            .assembler
-            .verify(&context.ledger, &self.head(), block, recovered, cancel)?;
+        let (sealed, times) = context.assembler.verify(&self.tip(), block, recovered, cancel)?;
         self.record(times);
         Ok(sealed)
     }
@@ -284,8 +370,7 @@ impl Executor {
     }
 
     fn commit_decided(&mut self, candidate: &Candidate, certificate: CommitCertificate) {
-        let head = self.head();
-        if candidate.height <= head.height {
+        if candidate.height <= self.context.ledger.head().height {
             return debug!(height = candidate.height, "sync wrote this block already");
         }
         let sealed = match self.candidates.remove(&candidate.hash) {
@@ -294,7 +379,8 @@ impl Executor {
         };
         match sealed {
             Ok(sealed) => {
-                self.write(sealed, certificate);
+                let decided = self.decide(sealed, certificate);
+                self.write_or_overlap(decided);
             }
             Err(error) => self.fatal(
                 &format!(
@@ -307,11 +393,8 @@ impl Executor {
         self.candidates.retain(|_, kept| kept.block.height() > candidate.height);
     }
 
-    /// Commits a block to the ledger, updates the pool and the configuration, and notifies the other tasks. Returns
-    /// `true` once the block is durable, or halts the group and returns `false` if the write fails.
-    fn write(&mut self, sealed: SealedBlock, certificate: CommitCertificate) -> bool {
-        let started = self.context.clock.monotonic();
-        let cpu = self.context.clock.cpu_timer();
+    /// Records a certified block's randomids and costs, on which the next block depends, and returns what is left to write.
+    fn decide(&self, sealed: SealedBlock, certificate: CommitCertificate) -> Decided {
         let SealedBlock {
             block,
             hash,
@@ -325,65 +408,50 @@ impl Executor {
             carried,
             seconds,
         } = sealed;
-        let height = block.height();
-        let consumed = taken_by(&block, &senders, &executed.changes);
-        let random_ids = self.context.assembler.used().of_block(&block, &senders);
-        let transactions = block.transactions.len();
-        let limits = self.context.assembler.active_config().limits();
+        let assembler = &self.context.assembler;
+        assembler.used().follow(assembler.used().of_block(&block, &senders));
+        let limits = assembler.active_config().limits();
         let costs = costs_of(&block, &senders, &executed, seconds, &limits);
-        let committed = BlockCommit {
-            block,
-            hash,
-            receipts: executed.receipts,
-            senders,
-            prepared,
-            certificate,
-            next_sealers,
-            recovered_sealers: carried.map(|carried| carried.sealers),
-        };
-        if let Err(error) = self.context.ledger.commit(committed) {
-            self.fatal(&format!("write block {height}"), error.into());
-            return false;
+        self.context.pool.with(|pool| pool.charge(costs.into_iter()));
+        Decided {
+            taken: Arc::new(taken_by(&block, &senders, &executed.changes)),
+            commit: BlockCommit {
+                block,
+                hash,
+                receipts: executed.receipts,
+                senders,
+                prepared,
+                certificate,
+                next_sealers,
+                recovered_sealers: carried.map(|carried| carried.sealers),
+            },
+            next_config,
+            next_readers,
+            next_members,
         }
+    }
+
+    /// Writes a block, or passes it to the writer task if work on the next block can begin meanwhile.
+    fn write_or_overlap(&mut self, decided: Decided) {
         let context = &self.context;
-        context.assembler.used().follow(random_ids);
-        let active_config = context.assembler.active_config();
-        let less_gas = next_config.gas < active_config.config().gas;
-        active_config.set(next_config);
-        if let Some(readers) = next_readers {
-            active_config.set_readers(readers);
-        }
-        if let Some(members) = next_members {
-            context.group_sender.members().set(members);
-            context.local_settings.warn_of_votes(&context.ledger, active_config);
-        }
-        if less_gas {
-            context.pool.with(|pool| pool.drop_above_gas(next_config.gas));
-        }
-        context.pool.included(height, consumed, costs.into_iter());
-        let seconds = self.context.clock.elapsed(started).as_secs_f64();
-        context.metrics.committed(height, transactions, seconds);
-        context.metrics.stage("commit", cpu.seconds());
-        debug!(height, %hash, transactions, milliseconds = (seconds * 1000.0).round(), "block committed");
-        if let Some(CommitCounts { blocks, transactions }) =
-            self.progress.committed(transactions, self.context.clock.monotonic())
+        let has_more_work = context.pool.size().executable > decided.commit.block.transactions.len();
+        // New limits, sealers and permissions take effect only with the write.
+        let changes_governance = decided.next_members.is_some();
+        // The write reports a block that does not fit the ledger.
+        if has_more_work
+            && !changes_governance
+            && let Ok(Some(tip)) = context.ledger.tip_after(&decided.commit)
         {
-            info!(
-                height,
-                blocks, transactions, "blocks committed since the last such line"
-            );
+            let taken = Arc::clone(&decided.taken);
+            self.overlap = Some(Overlap {
+                tip,
+                taken,
+                answer: None,
+            });
+            self.writer.write_in_background(decided);
+        } else {
+            self.writer.write(decided);
         }
-        context
-            .host
-            .publish(&mut std::iter::once(GroupEvent::Committed { height, hash }));
-        context.sync.send(SyncEvent::Committed);
-        self.notify(DriverEvent::Written { height, transactions });
-        // Halt on an unsupported version now, not at the next block: in an idle group the node would look healthy until
-        // then.
-        if let Err(why) = context.assembler.rules_after(height) {
-            self.fatal("the committee has raised the protocol version", why);
-        }
-        true
     }
 
     fn record(&self, times: StageTimes) {
@@ -392,5 +460,8 @@ impl Executor {
         metrics.stage("roots", times.roots);
         metrics.stage("state_root", times.state_root);
         metrics.speculated(times.parallel.adopted, times.parallel.discarded);
+        if self.overlap.is_some() {
+            metrics.overlapped();
+        }
     }
 }

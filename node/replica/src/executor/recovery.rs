@@ -14,7 +14,7 @@ use crate::recovery::{AdoptedRecovery, BlockRecovery, facts, recording};
 impl Executor {
     /// Returns the quorum-recovery document that the next block must record, if any.
     pub(super) fn required_recovery(&self) -> Option<&AdoptedRecovery> {
-        let head = self.context.ledger.head().height;
+        let head = self.tip().head().height;
         self.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
@@ -53,7 +53,7 @@ impl Executor {
     /// or none if none is installed.
     pub(super) fn recovery_of(&self, block: &Block) -> Result<Option<BlockRecovery>, ImportError> {
         let context = &self.context;
-        let carried = context.assembler.carried(&context.ledger, &self.head(), block);
+        let carried = context.assembler.carried(&self.tip(), block);
         let carried = carried.map_err(|error| match error {
             AssembleError::Invalid(why) => ImportError::Peer(format!("block {}: {why}", block.height())),
             AssembleError::Fatal(reason) => ImportError::Fatal(reason),

@@ -10,7 +10,7 @@ use althing_types::RecoveredTransaction;
 
 use super::JoinError;
 use super::blocks::{decode, recover_senders, wrong};
-use crate::block::assemble::{AssembleError, Assembler, Parent};
+use crate::block::assemble::{AssembleError, Assembler};
 use crate::recovery::recovery_in_force;
 
 /// Verifies the child of the ledger's head, executes it and commits it.
@@ -20,13 +20,9 @@ pub(super) fn execute(
     trust: &Trust,
     whole: WholeBlock,
 ) -> Result<(), JoinError> {
-    let head = ledger.head();
+    let tip = ledger.tip();
+    let head = tip.head();
     let height = head.height + 1;
-    let parent = Parent {
-        height: head.height,
-        hash: head.hash,
-        unix_ms: head.unix_ms(),
-    };
     let invalid = |error| match error {
         AssembleError::Fatal(reason) => JoinError::Local(reason),
         other => wrong(height, other),
@@ -35,7 +31,7 @@ pub(super) fn execute(
     if next.block.header.parent_hash != head.hash {
         return Err(wrong(height, "it does not follow the block before it"));
     }
-    let carried = assembler.carried(ledger, &parent, &next.block).map_err(invalid)?;
+    let carried = assembler.carried(&tip, &next.block).map_err(invalid)?;
     let digest = carried.as_ref().map(|it| it.digest);
     trust.check_recovery(height, digest)?;
     let recovered = digest
@@ -50,7 +46,7 @@ pub(super) fn execute(
         .map(|(transaction, sender)| RecoveredTransaction { transaction, sender })
         .collect();
     let (sealed, _) = assembler
-        .verify(ledger, &parent, &next.block, transactions, &AtomicBool::new(false))
+        .verify(&tip, &next.block, transactions, &AtomicBool::new(false))
         .map_err(invalid)?;
     let random_ids = assembler.used().of_block(&sealed.block, &sealed.senders);
     ledger.commit(BlockCommit {

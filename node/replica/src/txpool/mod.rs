@@ -43,4 +43,4 @@ pub use scheduler::Origin;
 pub use senders::Senders;
 pub use shared::{OnEntered, TxPool};
 pub use standstill::{STANDSTILL_MS, Standstill};
-pub use taken::taken_by;
+pub use taken::{Taken, taken_by};

@@ -382,14 +382,31 @@ impl Pool {
 
     /// Returns up to `limit` candidate transactions for the next block in scheduling order, with the execution time
     /// that each client may use.
-    pub fn offer(&self, limit: usize) -> Offer {
+    ///
+    /// `decided` has the nonces and FISCO randomids of a block that is still being written. Its transactions stay in
+    /// the pool, where clients find them, but are not offered and take none of their clients' turns.
+    pub fn offer(&mut self, limit: usize, decided: &[(Address, Slot)]) -> Offer {
+        let scheduled = |(sender, slot): &(Address, Slot)| {
+            let queue = self.senders.get(sender)?;
+            let waiting = queue.get(slot)?;
+            let bytes = weight(waiting.recovered.transaction.raw().len());
+            Some((queue.origin, waiting.sequence?, *sender, *slot, bytes))
+        };
+        let hidden: Vec<_> = decided.iter().filter_map(scheduled).collect();
+        for (origin, sequence, ..) in &hidden {
+            self.scheduler.remove(*origin, *sequence);
+        }
         let with_client =
             |recovered: &RecoveredTransaction| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
         let waiting = self
             .in_schedule_order(self.scheduler.limit_of_node(limit))
             .take(limit)
             .filter_map(with_client);
-        Offer::new(waiting.collect(), self.scheduler.allowances()).with_slow(self.scheduler.slow_clients())
+        let offer = Offer::new(waiting.collect(), self.scheduler.allowances()).with_slow(self.scheduler.slow_clients());
+        for (origin, sequence, sender, slot, bytes) in hidden {
+            self.scheduler.insert(origin, sequence, sender, slot, bytes);
+        }
+        offer
     }
 
     /// Returns the transactions that wait for an earlier nonce.

@@ -617,3 +617,14 @@ fn prefix_finds_a_transaction_unless_two_share_it() {
     pool.insert(colliding(2), Origin::OWN, 0, 0).unwrap();
     assert_eq!(pool.only_with_prefix(&[0xff; 8]), None);
 }
+
+#[test]
+fn transactions_of_an_unwritten_block_are_listed_but_not_offered() {
+    let mut pool = pool_of(&[(1, 0), (1, 1), (1, 2), (2, 0)]);
+    let listed = executable(&pool);
+    let decided = [(1, 0), (2, 0), (3, 0)].map(|(from, nonce)| (sender(from), Slot::Nonce(nonce)));
+    let offer = pool.offer(2, &decided);
+    let offered: Vec<_> = offer.upcoming().map(|it| it.transaction.hash()).collect();
+    assert_eq!(offered, [hash(1, 1, 0), hash(1, 2, 0)]);
+    assert_eq!((executable(&pool), pool.size().executable), (listed, 4));
+}

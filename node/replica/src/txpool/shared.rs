@@ -11,7 +11,6 @@ use parking_lot::{Mutex, MutexGuard};
 use rayon::prelude::*;
 
 use super::admission::{Admission, Admitted, PoolError};
-use super::cost::Cost;
 use super::exemption::{Allowances, has_form_of_a_node};
 use super::limits::PoolLimits;
 use super::offer::Offer;
@@ -191,17 +190,17 @@ impl TxPool {
         senders.collect()
     }
 
-    /// Returns up to `limit` executable transactions from which the leader builds the next block.
-    pub fn offer(&self, limit: usize) -> Offer {
-        self.lock().offer(limit)
+    /// Returns up to `limit` executable transactions from which the leader builds the next block. `unwritten` describes
+    /// its parent if [`Self::included`] may not have been called for that yet.
+    pub fn offer(&self, limit: usize, unwritten: Option<&Taken>) -> Offer {
+        self.lock().offer(limit, unwritten.map_or(&[], |taken| &taken.slots))
     }
 
-    /// Charges the costs of the block at `height` to the clients, then removes the transactions that it included or made invalid.
-    pub fn included(&self, height: u64, taken: Taken, costs: impl Iterator<Item = (Address, Cost)>) {
+    /// Removes the transactions that the written block at `height` included or made invalid.
+    pub fn included(&self, height: u64, taken: &Taken) {
         let mut pool = self.lock();
-        pool.charge(costs);
-        pool.included(height, taken.slots.into_iter());
-        for (address, nonce, balance) in taken.accounts {
+        pool.included(height, taken.slots.iter().copied());
+        for &(address, nonce, balance) in &taken.accounts {
             pool.follow(address, nonce, balance);
         }
     }

@@ -10,8 +10,8 @@ use althing_consensus::pbft::{
 use althing_consensus::{Candidate, Domains, Head, Slot};
 use althing_crypto::{HashFn, NodeKey};
 use althing_execution::beneficiary;
+use althing_replica::Replica;
 use althing_replica::txpool::Offer;
-use althing_replica::{Parent, Replica};
 use althing_types::Block;
 use althing_types::{NodeId, SealerSet};
 
@@ -148,18 +148,12 @@ impl LiarContext<'_> {
 
     /// Builds a valid, empty block on the ledger's head. Returns `None` if the replica cannot.
     pub fn block(&mut self) -> Option<Candidate> {
-        let ledger = self.replica.ledger();
-        let head = ledger.head();
-        let parent = Parent {
-            height: head.height,
-            hash: head.hash,
-            unix_ms: head.unix_ms(),
-        };
+        let tip = self.replica.ledger().tip();
         let unix_ms = self.unix_ms + self.random.below(50);
         let (sealed, ..) = self
             .replica
             .assembler()
-            .build(ledger, &parent, None, Offer::default(), &self.id(), unix_ms)
+            .build(&tip, None, Offer::default(), &self.id(), unix_ms)
             .ok()?;
         Some(self.reseal(Block::clone(&sealed.block)))
     }

@@ -160,10 +160,11 @@ impl Cluster {
                 let kind = [
                     TaskKind::Executor,
                     TaskKind::Executor,
+                    TaskKind::Writer,
                     TaskKind::Consensus,
                     TaskKind::Sync,
                     TaskKind::Gossip,
-                ][self.random.index(5)];
+                ][self.random.index(6)];
                 self.say(format_args!(
                     "the task {kind:?} of node {n} stalls for {duration_ms} ms"
                 ));

@@ -49,6 +49,7 @@ impl Cluster {
                     | Feature::Recovery
                     | Feature::Documents
                     | Feature::Replacements
+                    | Feature::Backlog
             )
         };
         self.reached

@@ -216,7 +216,7 @@ impl Cluster {
         self.kill(n);
     }
 
-    pub(super) fn restart(&mut self, n: usize) {
+    pub(crate) fn restart(&mut self, n: usize) {
         self.stop(n);
         self.start(n);
     }
@@ -229,6 +229,7 @@ impl Cluster {
         // A poll takes no simulated time, so this delay also stands for the time of the work.
         let delay_ms = match kind {
             TaskKind::Executor => self.random.between(1, 8),
+            TaskKind::Writer => self.random.between(1, 40),
             TaskKind::SnapshotIndex => self.random.below(1_000),
             _ => u64::from(wait_ms == 0 && self.random.per_mille(200)),
         };
@@ -304,6 +305,10 @@ impl Cluster {
                 } => self.send(n, &to, is_broadcast, &frame),
                 Effect::Punish(peer) => punished.push(peer),
                 Effect::Committed(height) => self.check_committed(n, height),
+                Effect::Overlapped => {
+                    self.counts.overlaps += 1;
+                    self.reached.features.insert(Feature::Backlog);
+                }
                 Effect::Equivocation(offender) => {
                     self.counts.evidence += 1;
                     self.check_accusation(n, &offender, "signing twice");

@@ -67,15 +67,22 @@ impl Cluster {
                 TxKind::Create,
                 [&CONSTRUCTOR[..], &CONTRACT, &padding].concat().into(),
             )]
+        } else if is_wanted(Feature::Backlog) && self.random.per_mille(300) {
+            (0..self.random.between(5, 14)).map(|_| self.call(n)).collect()
         } else {
-            let contract = self
-                .random
-                .choose(&self.contracts)
-                .map_or(NOBODY, |contract| TxKind::Call(*contract));
-            let words = [self.random.below(4), self.random.below(3)].map(|word| U256::from(word).to_be_bytes::<32>());
-            vec![self.sign(n, CLIENT, contract, words.concat().into())]
+            vec![self.call(n)]
         };
         self.submit(n, transactions);
+    }
+
+    /// Returns a new transaction for node `n` that writes or clears one of a few slots of a random contract.
+    fn call(&mut self, n: usize) -> Bytes {
+        let contract = self
+            .random
+            .choose(&self.contracts)
+            .map_or(NOBODY, |contract| TxKind::Call(*contract));
+        let words = [self.random.below(4), self.random.below(3)].map(|word| U256::from(word).to_be_bytes::<32>());
+        self.sign(n, CLIENT, contract, words.concat().into())
     }
 
     /// If node `n` lacks a part of the genesis snapshot, submits some random chunks to it and returns true. They may be pending

@@ -42,6 +42,7 @@ pub(crate) enum Effect {
     Punish(NodeId),
     /// The replica has told its clients that the block of this height is durable.
     Committed(u64),
+    Overlapped,
     Equivocation(NodeId),
     Refused(NodeId, Refusal),
     VotesLost(u64),
@@ -172,6 +173,10 @@ impl Metrics for SimulatedHost {
 
     fn compact(&self, hits: usize, misses: usize) {
         self.emit(Effect::Compact { hits, misses });
+    }
+
+    fn overlapped(&self) {
+        self.emit(Effect::Overlapped);
     }
 
     fn evidence(&self, evidence: &Evidence) {

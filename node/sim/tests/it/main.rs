@@ -8,6 +8,7 @@ mod checkpoints;
 mod clocks;
 mod compact;
 mod forks;
+mod overlap;
 mod raft;
 mod raft_rules;
 mod recovery;

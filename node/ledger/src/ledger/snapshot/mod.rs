@@ -18,7 +18,7 @@ mod trie;
 
 use althing_types::snapshot::sealer_history_hash;
 use althing_types::{B256, HashFn};
-use althing_types::{Receipt, SealerSet, SnapshotCommitment, Snapshots, Totals};
+use althing_types::{SealerSet, SnapshotCommitment, Snapshots};
 
 use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
@@ -55,8 +55,12 @@ impl Inner {
 
     /// Returns the snapshot commitment (the hash of an earlier state snapshot) that the block at `height` must carry,
     /// or `None` if none is due. Blocks until the snapshot's state has been hashed.
-    pub(super) fn commitment(&self, height: u64) -> Result<Option<SnapshotCommitment>, LedgerError> {
-        let Some(base) = self.snapshots().committed_by(height) else {
+    pub(super) fn commitment(
+        &self,
+        schedule: Snapshots,
+        height: u64,
+    ) -> Result<Option<SnapshotCommitment>, LedgerError> {
+        let Some(base) = schedule.committed_by(height) else {
             return Ok(None);
         };
         let head = self.head.read().height;
@@ -98,16 +102,6 @@ impl Ledger {
     /// reaches the block that needs the hash. Above 1, blocks wait. It is 0 until this process has hashed a state.
     pub fn state_hash_load(&self) -> f64 {
         self.inner.hasher.load(self.snapshots())
-    }
-
-    /// Returns the chain's transaction totals that the next block must carry, given its receipts. Returns `None` unless
-    /// the state after that block is one of the periodic snapshots.
-    pub fn next_totals(&self, receipts: &[Receipt]) -> Option<Totals> {
-        let head = self.head();
-        self.snapshots().is_at(head.height + 1).then(|| Totals {
-            transactions: head.transactions_total + receipts.len() as u64,
-            failed: head.failed_total + receipts.iter().filter(|it| !it.succeeded()).count() as u64,
-        })
     }
 
     /// Returns the heights above `after` at which a new sealer set takes effect, in ascending order.

@@ -73,7 +73,7 @@ fn insert_all(
     let mut root = EMPTY_ROOT_HASH;
     let source = LayeredNodes {
         storage: writer.storage,
-        above: &[],
+        unwritten: None,
     };
     while leaves.peek().is_some() {
         if root != EMPTY_ROOT_HASH {

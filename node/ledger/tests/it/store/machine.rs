@@ -325,7 +325,7 @@ fn content(height: u64) -> Content {
 fn commit_next(ledger: &Ledger) -> Outcome {
     let head = ledger.head();
     let content = content(head.height + 1);
-    let prepared = ledger.prepare(None, 1, &content.changes)?;
+    let prepared = ledger.tip().prepare(1, &content.changes)?;
     ledger.commit(assemble(ledger, &head, prepared, content))?;
     Ok(())
 }

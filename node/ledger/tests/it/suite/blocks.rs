@@ -76,7 +76,8 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
     let head = ledger.head();
     let good = || {
         let prepared = ledger
-            .prepare(None, PROTOCOL_VERSION_DEFAULT, &ChangeSet::default())
+            .tip()
+            .prepare(PROTOCOL_VERSION_DEFAULT, &ChangeSet::default())
             .unwrap();
         assemble(&ledger, &head, prepared, Content::default())
     };
@@ -104,7 +105,7 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
     }
     let mut changes = ChangeSet::default();
     changes.accounts.insert(address(5), Some(account(1, 1)));
-    let other = ledger.prepare(None, PROTOCOL_VERSION_DEFAULT, &changes).unwrap();
+    let other = ledger.tip().prepare(PROTOCOL_VERSION_DEFAULT, &changes).unwrap();
     let error = ledger
         .commit(althing_ledger::BlockCommit {
             prepared: other,
@@ -118,51 +119,23 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
 }
 
 #[test]
-fn candidates_coexist_and_a_chain_of_them_commits_in_order() {
-    for kind in [StateKind::Storage, StateKind::Mpt] {
-        let folder = tempfile::tempdir().unwrap();
-        let ledger = open(folder.path(), kind);
-        let change = |number: u64, value: u64| {
-            let mut changes = ChangeSet::default();
-            changes
-                .accounts
-                .insert(address(number), (value > 0).then(|| account(0, value)));
-            changes
-        };
-        let first = ledger.prepare(None, PROTOCOL_VERSION_DEFAULT, &change(1, 7)).unwrap();
-        let rival = ledger.prepare(None, PROTOCOL_VERSION_DEFAULT, &change(1, 8)).unwrap();
-        assert_ne!(first.state_root(), rival.state_root());
-        let second = ledger
-            .prepare(Some(&first), PROTOCOL_VERSION_DEFAULT, &change(2, 9))
-            .unwrap();
-        let third = ledger
-            .prepare(Some(&second), PROTOCOL_VERSION_DEFAULT, &change(1, 0))
-            .unwrap();
-        for prepared in [first, second.clone(), third] {
-            let block = assemble(&ledger, &ledger.head(), prepared, Content::default());
-            ledger.commit(block).unwrap();
-        }
-        assert!(matches!(
-            ledger.prepare(Some(&rival), PROTOCOL_VERSION_DEFAULT, &change(3, 1)),
-            Err(LedgerError::Stale { .. })
-        ));
-        let state = ledger.state_latest();
-        assert_eq!(state.account(&address(1)), Ok(None));
-        assert_eq!(state.account(&address(2)), Ok(Some(account(0, 9))));
-        // The same three blocks one by one give the same roots.
-        let folder = tempfile::tempdir().unwrap();
-        let replay = open(folder.path(), kind);
-        for changes in [change(1, 7), change(2, 9), change(1, 0)] {
-            commit(
-                &replay,
-                Content {
-                    changes,
-                    ..Content::default()
-                },
-            );
-        }
-        assert_eq!(replay.head().state_root(), ledger.head().state_root());
-    }
+fn candidates_coexist_until_one_is_committed() {
+    let folder = tempfile::tempdir().unwrap();
+    let ledger = open(folder.path(), StateKind::Storage);
+    let change = |balance: u64| {
+        let mut changes = ChangeSet::default();
+        changes.accounts.insert(address(1), Some(account(0, balance)));
+        changes
+    };
+    let tip = ledger.tip();
+    let first = tip.prepare(PROTOCOL_VERSION_DEFAULT, &change(7)).unwrap();
+    let rival = tip.prepare(PROTOCOL_VERSION_DEFAULT, &change(8)).unwrap();
+    assert_ne!(first.state_root(), rival.state_root());
+    let block = assemble(&ledger, tip.head(), first, Content::default());
+    ledger.commit(block).unwrap();
+    assert_eq!(ledger.state_latest().account(&address(1)), Ok(Some(account(0, 7))));
+    let late = tip.prepare(PROTOCOL_VERSION_DEFAULT, &change(8));
+    assert!(matches!(late, Err(LedgerError::Stale { base: 0, head: 1 })));
 }
 
 /// An engine whose writes can be made to fail, or be watched.
@@ -253,7 +226,8 @@ fn ledger_refuses_blocks_after_failed_write_until_reopened() {
     pay(&ledger, 1);
     let content = || {
         ledger
-            .prepare(None, PROTOCOL_VERSION_DEFAULT, &ChangeSet::default())
+            .tip()
+            .prepare(PROTOCOL_VERSION_DEFAULT, &ChangeSet::default())
             .unwrap()
     };
     let block = assemble(&ledger, &ledger.head(), content(), Content::default());

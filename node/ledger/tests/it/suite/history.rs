@@ -104,7 +104,7 @@ fn account_deletion_clears_slots_but_keeps_their_history() {
         );
         let mut changes = ChangeSet::default();
         changes.storage.insert((contract(), slot), U256::from(1));
-        let refused = ledger.prepare(None, 1, &changes).unwrap_err();
+        let refused = ledger.tip().prepare(1, &changes).unwrap_err();
         assert_eq!(refused, LedgerError::StorageWithoutAccount(contract()));
     }
 }

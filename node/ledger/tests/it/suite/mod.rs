@@ -9,4 +9,5 @@ mod opening;
 pub(crate) mod roots;
 pub(crate) mod snapshots;
 pub(crate) mod support;
+mod tip;
 mod whole_state;

@@ -118,7 +118,7 @@ fn a_storage_group_answers_a_proof_with_why_it_has_none() {
 #[test]
 fn the_storage_root_commits_to_version_parent_and_net_changes() {
     let (_, ledger) = in_memory(StateKind::Storage, 10_000);
-    let root = |version, changes: &ChangeSet| ledger.prepare(None, version, changes).unwrap().state_root();
+    let root = |version, changes: &ChangeSet| ledger.tip().prepare(version, changes).unwrap().state_root();
     let empty = ChangeSet::default();
     assert_ne!(root(1, &empty), ledger.head().state_root(), "an empty block moves on");
     assert_ne!(root(1, &empty), root(2, &empty), "the version");
@@ -144,7 +144,8 @@ fn a_key_written_back_to_its_old_value_is_no_change() {
         unchanged.accounts.insert(address(500), None);
         let root = |changes| {
             ledger
-                .prepare(None, PROTOCOL_VERSION_DEFAULT, changes)
+                .tip()
+                .prepare(PROTOCOL_VERSION_DEFAULT, changes)
                 .unwrap()
                 .state_root()
         };

@@ -180,7 +180,7 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, co
         next_sealers: next_sealers.hash(hash),
         genesis: None,
         proof_roots: None,
-        totals: ledger.next_totals(&receipts),
+        totals: ledger.tip().next_totals(&receipts),
         snapshot_schedule: None,
         snapshot: prepared.snapshot(),
     };
@@ -227,7 +227,8 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, co
 /// Prepares and commits a block.
 pub(crate) fn commit(ledger: &Ledger, content: Content) -> Arc<Head> {
     let prepared = ledger
-        .prepare(None, PROTOCOL_VERSION_DEFAULT, &content.changes)
+        .tip()
+        .prepare(PROTOCOL_VERSION_DEFAULT, &content.changes)
         .unwrap();
     ledger
         .commit(assemble(ledger, &ledger.head(), prepared, content))

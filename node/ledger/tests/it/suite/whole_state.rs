@@ -1,13 +1,14 @@
 //! The hash of the whole state, which is computed beside the chain (ADR 0039).
 
 use std::sync::{Arc, RwLock};
+use std::time::{Duration, Instant};
 
 use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
 use althing_ledger::{Ledger, OpenOptions};
 use althing_types::genesis::StateKind;
 use althing_types::{B256, ChangeSet, U256};
 
-use super::support::{Content, account, address, commit, contract, genesis, genesis_changes, node, suite};
+use super::support::{Content, account, address, assemble, commit, contract, genesis, genesis_changes, node, suite};
 
 /// The state after block 200 is hashed into the root of block 240.
 const INTERVAL: u64 = 200;
@@ -97,13 +98,14 @@ fn corrupt(storage: &GatedStorage) {
     storage.write(batch).unwrap();
 }
 
-/// Computes the hash of block 200's state before block 201 exists: `prepare` of block 240 waits for it.
+/// Computes the hash of block 200's state before block 201 exists.
 fn root_with_early_walk() -> B256 {
     let ledger = open(&Arc::default());
     advance(&ledger, 200);
-    let mut parent = None;
-    for _ in 200..240 {
-        parent = Some(ledger.prepare(parent.as_ref(), 1, &ChangeSet::default()).unwrap());
+    let began = Instant::now();
+    while ledger.state_hash_load() == 0.0 {
+        assert!(began.elapsed() < Duration::from_secs(60), "the state is not hashed");
+        std::thread::yield_now();
     }
     advance(&ledger, 240)
 }
@@ -136,4 +138,16 @@ fn roots_differ_from_the_due_block_on_when_cold_data_differ() {
     corrupt(&spoiled);
     assert_eq!(advance(&one, 239), advance(&other, 239));
     assert_ne!(advance(&one, 240), advance(&other, 240));
+}
+
+#[test]
+fn block_with_a_commitment_cannot_be_executed_before_its_parent_is_written() {
+    let ledger = open(&Arc::default());
+    let has_tip = [237, 238, 239].map(|height| {
+        advance(&ledger, height);
+        let prepared = ledger.tip().prepare(1, &ChangeSet::default()).unwrap();
+        let next = assemble(&ledger, &ledger.head(), prepared, Content::default());
+        ledger.tip_after(&next).unwrap().is_some()
+    });
+    assert_eq!(has_tip, [true, false, true]);
 }
