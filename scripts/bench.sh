@@ -58,13 +58,16 @@ build_base() {
   [ ! -x "$base/althing-node" ] || return 0
   rm -rf "$base"
   mkdir -p "$base/source"
-  git archive "$commit" | tar -x -C "$base/source"
+  # All bases share one folder for their builds, so that the dependencies are compiled once. Cargo tells the commits' own
+  # files apart only by their times, which tar therefore sets to now. The command line is not measured.
+  local built=$cache/bench/target
+  git archive "$commit" | tar -x --touch -C "$base/source"
   cp -a .cargo "$base/source/"
-  # A folder of its own, because Cargo would take one commit's build of a crate for the other's.
-  (cd "$base/source" && CARGO_TARGET_DIR=$base/target cargo build --locked --release \
+  (cd "$base/source" && CARGO_TARGET_DIR=$built cargo build --locked --release \
+    --config profile.release.package.althing-local.opt-level=0 \
     --package althing-local --bin althing --package althing-node --bin althing-node)
-  mv "$base/target/release/althing" "$base/target/release/althing-node" "$base"
-  rm -rf "$base/source" "$base/target"
+  cp "$built/release/althing" "$built/release/althing-node" "$base"
+  rm -rf "$base/source"
 }
 
 if [ "$part" = compare ]; then

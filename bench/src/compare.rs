@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 
 use althing_e2e::Manifests;
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::Args;
 
 use crate::chain::{Chain, SEALERS};
@@ -29,6 +29,13 @@ pub(crate) struct Settings {
 
 /// Runs the part.
 pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Result<()> {
+    let folder = settings.base.display();
+    ensure!(
+        ["althing", "althing-node"]
+            .iter()
+            .all(|name| settings.base.join(name).is_file()),
+        "{folder} is no folder with althing and althing-node; to compare with a commit, run: make bench PART=compare BASE={folder}"
+    );
     let manifests = Manifests {
         edition: options.edition,
         // The loads need none, and older commits spell their names differently.
@@ -79,8 +86,7 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
     )
     .await?;
     loads(&mut groups, "new holders, single", &with(Payees::New), Requests::Single).await?;
-    let base = settings.base.display();
-    report::command("compare", &format!("--base {base} {}", options.load_arguments()))
+    report::command("compare", &format!("--base {folder} {}", options.load_arguments()))
 }
 
 /// Returns the order of the base (0) and this build (1) in a run. It alternates, so that a steady drift favours neither.

@@ -567,7 +567,7 @@ spec:
                   snapshotInterval:
                     description: |-
                       The number of blocks between two state snapshots. New nodes join by downloading a snapshot. Every node reads its
-                      whole state to take one. Defaults to 10000.
+                      whole state to take one. Defaults to 10000. The key `snapshot_interval` of the system configuration changes it later.
                     format: int64
                     maximum: 1000000.0
                     minimum: 10.0

@@ -152,7 +152,7 @@ pub struct GroupGenesis {
     #[serde(default)]
     pub state: StateType,
     /// The number of blocks between two state snapshots. New nodes join by downloading a snapshot. Every node reads its
-    /// whole state to take one. Defaults to 10000.
+    /// whole state to take one. Defaults to 10000. The key `snapshot_interval` of the system configuration changes it later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10, max = 1_000_000))]
     pub snapshot_interval: Option<i64>,

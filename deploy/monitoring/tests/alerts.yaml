@@ -154,18 +154,28 @@ tests:
   - name: a state that takes long to hash
     interval: 1m
     input_series:
-      - series: althing_state_hash_load{namespace="trade", node="node-0", group="1"}
-        values: 0.6x70
-      - series: althing_state_hash_load{namespace="trade", node="node-1", group="1"}
-        values: 0.4x70
+      # It restarts, and has not hashed its state again.
+      - series: althing_state_hash_seconds{namespace="trade", node="node-0", group="1"}
+        values: 120x110 0x20
+      - series: althing_commit_seconds_count{namespace="trade", node="node-0", group="1"}
+        values: 0+600x130
+      - series: althing_snapshot_interval_blocks{namespace="trade", node="node-0", group="1"}
+        values: 10000x130
+      # The same state in a group that makes one block a second.
+      - series: althing_state_hash_seconds{namespace="trade", node="node-0", group="2"}
+        values: 120x130
+      - series: althing_commit_seconds_count{namespace="trade", node="node-0", group="2"}
+        values: 0+60x130
+      - series: althing_snapshot_interval_blocks{namespace="trade", node="node-0", group="2"}
+        values: 10000x130
     alert_rule_test:
-      - eval_time: 65m
+      - eval_time: 125m
         alertname: AlthingStateHashSlow
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 needs 60% of its time to hash the state of group 1"
-              description: "Above 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/operations/alerts.md#althingstatehashslow"
+              description: "At 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/operations/alerts.md#althingstatehashslow"
 
   - name: a volume that fills, and one that is full
     interval: 1m

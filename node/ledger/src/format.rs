@@ -162,7 +162,7 @@ pub fn check(storage: &dyn Storage, folder: &Path) -> Result<FormatStatus, OpenE
         None => match storage.seek(Column::Headers, &[], &[]).map_err(failed)? {
             None => Ok(FormatStatus::Empty),
             Some(_) => Err(failed(StorageError::Corrupt(
-                "it has blocks and no format marker".into(),
+                "it has blocks and no format marker, as if it were from before the first release".into(),
             ))),
         },
     }

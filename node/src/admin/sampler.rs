@@ -33,7 +33,9 @@ impl Sampler {
                 .status(&status, group.consensus().fault_model, head.unix_ms());
             group.metrics().abstaining(group.abstains());
             group.metrics().standstill(group.standstill_ms() / 1_000);
-            group.metrics().state_hash_load(group.ledger().state_hash_load());
+            let ledger = group.ledger();
+            let hashing = ledger.state_hash_duration();
+            group.metrics().snapshots(ledger.snapshots(), head.height, hashing);
             group.metrics().member(group.is_member());
             group.metrics().behind(highest.saturating_sub(head.height));
         }

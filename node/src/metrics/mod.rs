@@ -5,10 +5,11 @@ pub(crate) mod store;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::time::Duration;
 
 use althing_consensus::{Evidence, Refusal};
 use althing_types::status::{DiskStatus, GroupRole, GroupStatus};
-use althing_types::{FaultModel, GroupId, NodeId};
+use althing_types::{FaultModel, GroupId, NodeId, Snapshots};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -69,7 +70,9 @@ struct Families {
     speculation_kept: ByGroup<Counter>,
     speculation_discarded: ByGroup<Counter>,
     blocks_overlapped: ByGroup<Counter>,
-    state_hash_load: ByGroup<Gauge<f64, AtomicU64>>,
+    snapshot_interval: ByGroup<Gauge>,
+    next_snapshot: ByGroup<Gauge>,
+    state_hash: ByGroup<Gauge<f64, AtomicU64>>,
     evidence: ByGroup<Counter>,
     block_time: ByGroup<Gauge<f64, AtomicU64>>,
     behind: ByGroup<Gauge>,
@@ -180,7 +183,9 @@ impl Families {
             speculation_kept: Family::default(),
             speculation_discarded: Family::default(),
             blocks_overlapped: Family::default(),
-            state_hash_load: Family::default(),
+            snapshot_interval: Family::default(),
+            next_snapshot: Family::default(),
+            state_hash: Family::default(),
             evidence: Family::default(),
             block_time: Family::default(),
             behind: Family::default(),
@@ -341,9 +346,19 @@ impl Families {
             self.behind.clone(),
         );
         r.register(
-            "state_hash_load",
-            "Time of the last hash of the whole state, divided by the time that ten blocks a second leave for it",
-            self.state_hash_load.clone(),
+            "snapshot_interval_blocks",
+            "Blocks between two snapshots; a new value that has passed its vote may still wait",
+            self.snapshot_interval.clone(),
+        );
+        r.register(
+            "next_snapshot_height",
+            "Height of the next snapshot",
+            self.next_snapshot.clone(),
+        );
+        r.register(
+            "state_hash_seconds",
+            "Duration of the last hash of the whole state, or 0 until the first snapshot after a start",
+            self.state_hash.clone(),
         );
         r.register(
             "oldest_block",
@@ -504,9 +519,15 @@ impl Metrics {
         gauge.set(i64::from(is_member));
     }
 
-    /// Sets the gauge that shows how near the hashing of the whole state is to delaying blocks, which it does above 1.
-    pub fn state_hash_load(&self, load: f64) {
-        self.families.state_hash_load.get_or_create(&self.label()).set(load);
+    /// Sets the gauges of the snapshots, given the schedule at the height `head` and the duration of the last state hash.
+    pub fn snapshots(&self, schedule: Snapshots, head: u64, hashing: Duration) {
+        let f = &self.families;
+        let label = self.label();
+        f.snapshot_interval
+            .get_or_create(&label)
+            .set(signed(schedule.interval()));
+        f.next_snapshot.get_or_create(&label).set(signed(schedule.after(head)));
+        f.state_hash.get_or_create(&label).set(hashing.as_secs_f64());
     }
 
     /// Sets the gauge for the number of blocks by which this node trails the highest announced one.
@@ -596,8 +617,11 @@ impl althing_replica::env::Metrics for Metrics {
         f.speculation_discarded.get_or_create(&label).inc_by(discarded as u64);
     }
 
-    fn overlapped(&self) {
-        self.families.blocks_overlapped.get_or_create(&self.label()).inc();
+    fn overlapped(&self, blocks: u64) {
+        self.families
+            .blocks_overlapped
+            .get_or_create(&self.label())
+            .inc_by(blocks);
     }
 
     fn evidence(&self, _: &Evidence) {

@@ -42,7 +42,8 @@ impl Pbft {
     }
 
     /// Returns whether a vote comes too late to matter. One for another block than this node's still counts, because it
-    /// may prove an equivocation. So does one above view 0, which shows that its sender has reached that view.
+    /// proves an equivocation if its sender's other vote came in time. So does one above view 0, which shows that its
+    /// sender has reached that view.
     pub(super) fn is_vote_redundant(&self, slot: Slot, phase: Phase, block: B256) -> bool {
         if slot.height != self.round.slot.height {
             // A vote for an older block shows that its sender is behind.

@@ -8,7 +8,7 @@ use revm::interpreter::InstructionResult;
 use super::budget::{Budget, ContractError};
 use crate::footprint::settle;
 use crate::host::Host;
-use crate::prices::{WordChange, hash_work};
+use crate::prices::{DISK_READ_WORK, WordChange, hash_work};
 use crate::values::{READ_BYTE_GAS, VALUE_ACCOUNTS, VALUE_GAS, WRITTEN_BYTE_GAS};
 
 /// The additional gas for a transaction's first read of a slot. With `READ_GAS` it makes 2,100, as for `SLOAD`.
@@ -29,6 +29,7 @@ pub(super) enum AddressKind {
     System,
 }
 
+/// Returns the kind of account at an address, and counts the work of reading it from the disk.
 pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<AddressKind, StateError> {
     if context.chain.system_addresses.contains(&address) {
         return Ok(AddressKind::System);
@@ -42,10 +43,13 @@ pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<A
         .code
         .as_ref()
         .is_none_or(|code| code.is_empty() || code.is_eip7702());
-    Ok(match (account.info.is_empty(), has_key) {
-        (true, _) => AddressKind::Empty,
-        (false, true) => AddressKind::Account,
-        (false, false) => AddressKind::Contract,
+    let exists = !account.info.is_empty();
+    let work = u64::from(account.is_cold && exists) * DISK_READ_WORK;
+    context.chain.meter.count(work);
+    Ok(match (exists, has_key) {
+        (false, _) => AddressKind::Empty,
+        (true, true) => AddressKind::Account,
+        (true, false) => AddressKind::Contract,
     })
 }
 

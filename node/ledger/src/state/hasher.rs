@@ -17,9 +17,6 @@ use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
 
-/// The time between the blocks of a busy group with the default settings.
-const BLOCK_TIME: Duration = Duration::from_millis(100);
-
 type WalkResult = Result<Option<B256>, LedgerError>;
 
 #[derive(Debug)]
@@ -100,9 +97,9 @@ impl StateHasher {
         *walk = spawned.ok().map(|thread| (base, Walk::Running(thread)));
     }
 
-    /// Returns the duration of the latest walk, as a fraction of the time that a busy group leaves for it.
-    pub(crate) fn load(&self, snapshots: Snapshots) -> f64 {
-        self.took.lock().div_duration_f64(BLOCK_TIME) / snapshots.delay() as f64
+    /// Returns the duration of the latest walk, or zero if none has ended yet.
+    pub(crate) fn latest_duration(&self) -> Duration {
+        *self.took.lock()
     }
 
     /// Returns the hash of the whole state after the committed block `base`. Waits for the background thread, or

@@ -53,8 +53,8 @@ pub trait Metrics: Debug + Send + Sync {
     /// Counts the transactions of a block that were executed speculatively, by whether their result was used.
     fn speculated(&self, kept: usize, discarded: usize) {}
 
-    /// Counts a block that was built or verified while its parent was still being written.
-    fn overlapped(&self) {}
+    /// Counts blocks that were built or verified while their parent was still being written.
+    fn overlapped(&self, blocks: u64) {}
 
     /// Records that a sealer has signed two conflicting messages.
     fn evidence(&self, evidence: &Evidence) {}

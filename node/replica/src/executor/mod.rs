@@ -460,8 +460,6 @@ impl Executor {
         metrics.stage("roots", times.roots);
         metrics.stage("state_root", times.state_root);
         metrics.speculated(times.parallel.adopted, times.parallel.discarded);
-        if self.overlap.is_some() {
-            metrics.overlapped();
-        }
+        metrics.overlapped(self.overlap.is_some().into());
     }
 }

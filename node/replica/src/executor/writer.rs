@@ -109,6 +109,7 @@ impl Writer {
         let height = commit.block.height();
         let hash = commit.hash;
         let transactions = commit.block.transactions.len();
+        let old_schedule = context.ledger.snapshots();
         if let Err(error) = context.ledger.commit(commit) {
             context.fail(HaltReason::from(error).context(&format!("write block {height}")));
             return false;
@@ -116,6 +117,12 @@ impl Writer {
         let active_config = context.assembler.active_config();
         let less_gas = next_config.gas < active_config.config().gas;
         active_config.set(next_config);
+        let schedule = context.ledger.snapshots();
+        if schedule != old_schedule {
+            let interval = schedule.interval();
+            let next_snapshot = schedule.after(height);
+            info!(height, interval, next_snapshot, "the new snapshot interval is in force");
+        }
         if let Some(readers) = next_readers {
             active_config.set_readers(readers);
         }

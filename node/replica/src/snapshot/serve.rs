@@ -233,15 +233,32 @@ impl Server {
 }
 
 fn is_served(ledger: &Ledger, base: u64, unix_ms: u64) -> bool {
-    let time_of = |height| Some(ledger.header(height).ok()??.section.unix_ms);
-    is_recent(ledger.snapshots(), base, unix_ms, time_of)
+    let section = |height| Some(ledger.header(height).ok()??.section);
+    let own = section(base).map(|section| ledger.genesis().snapshots_at(&section));
+    let commitment_ms = |height| section(height).filter(|it| it.snapshot.is_some()).map(|it| it.unix_ms);
+    is_recent(
+        own.into_iter().chain([ledger.snapshots()]),
+        base,
+        unix_ms,
+        commitment_ms,
+    )
 }
 
 /// Returns whether the snapshot at height `base` is recent enough to serve: its successor is not certified yet, or was
-/// certified less than `OUTDATED_MS` ago. `time_of` returns a block's timestamp, or `None` above the head.
-fn is_recent(snapshots: Snapshots, base: u64, unix_ms: u64, time_of: impl Fn(u64) -> Option<u64>) -> bool {
-    let next_commitment = snapshots.after(base) + snapshots.delay();
-    time_of(next_commitment).is_none_or(|committed_ms| unix_ms.saturating_sub(committed_ms) < OUTDATED_MS)
+/// certified less than `OUTDATED_MS` ago.
+///
+/// A vote may have changed the interval since, so the successor is sought under each of the `schedules`.
+/// `commitment_ms` returns a block's timestamp if that block exists and certifies a snapshot.
+fn is_recent(
+    schedules: impl IntoIterator<Item = Snapshots>,
+    base: u64,
+    unix_ms: u64,
+    commitment_ms: impl Fn(u64) -> Option<u64>,
+) -> bool {
+    let mut successors = schedules
+        .into_iter()
+        .filter_map(|schedule| commitment_ms(schedule.after(base) + schedule.delay()));
+    successors.all(|committed_ms| unix_ms.saturating_sub(committed_ms) < OUTDATED_MS)
 }
 
 #[cfg(test)]
@@ -251,10 +268,19 @@ mod tests {
     #[test]
     fn a_snapshot_is_served_until_a_day_after_the_next_commitment() {
         let served = |unix_ms| {
-            [100, 200].map(|base| is_recent(Snapshots::every(100), base, unix_ms, |at| (at <= 319).then_some(at)))
+            [100, 200].map(|base| is_recent([Snapshots::every(100)], base, unix_ms, |at| (at <= 319).then_some(at)))
         };
         assert_eq!(served(219 + OUTDATED_MS), [true, true]);
         assert_eq!(served(220 + OUTDATED_MS), [false, true]);
         assert_eq!(served(u64::MAX), [false, true]);
+    }
+
+    #[test]
+    fn a_longer_interval_does_not_make_old_snapshots_recent_again() {
+        let old = Snapshots::every(100);
+        let schedules = [old, old.next(250, 1_000)];
+        let commitment_ms = |height| [120, 220].contains(&height).then_some(height);
+        let served = [100, 200].map(|base| is_recent(schedules, base, u64::MAX, commitment_ms));
+        assert_eq!(served, [false, true]);
     }
 }

@@ -175,8 +175,8 @@ impl Metrics for SimulatedHost {
         self.emit(Effect::Compact { hits, misses });
     }
 
-    fn overlapped(&self) {
-        self.emit(Effect::Overlapped);
+    fn overlapped(&self, blocks: u64) {
+        (0..blocks).for_each(|_| self.emit(Effect::Overlapped));
     }
 
     fn evidence(&self, evidence: &Evidence) {

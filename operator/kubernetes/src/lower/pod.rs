@@ -217,18 +217,18 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     // The mounted config.ini may already be that of the next pod. A container that restarts in place must keep this pod's ports.
     let mut variables = vec![variable(PORTS_VARIABLE, node.process.ports.to_string())];
     if store::disposable_disk(node.store(), node.disk_size()).is_some()
-        && let Some(nanos) = quantity::nanos(node.disk_size())
+        && let Some(bytes) = quantity::bytes(node.disk_size())
     {
-        variables.push(variable(DATA_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
+        variables.push(variable(DATA_BYTES_VARIABLE, bytes.to_string()));
     }
-    if let Some(nanos) = node
+    if let Some(bytes) = node
         .spec
         .resources
         .as_ref()
         .and_then(memory_request)
-        .and_then(quantity::nanos)
+        .and_then(quantity::bytes)
     {
-        variables.push(variable(MEMORY_BYTES_VARIABLE, (nanos / 1_000_000_000).to_string()));
+        variables.push(variable(MEMORY_BYTES_VARIABLE, bytes.to_string()));
     }
     let declared = node.builder.template.env.iter();
     variables.extend(declared.map(|(name, value)| variable(name, value.clone())));

@@ -210,13 +210,16 @@ spec:
             summary: "Blocks are written slowly by {{ $labels.namespace }}/{{ $labels.node }}, group {{ $labels.group }}"
             description: "The 99th percentile is {{ $value | humanizeDuration }}. Every block is synced to disk before it is acknowledged: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
         - alert: AlthingStateHashSlow
-          expr: max by (namespace, node, group) (althing_state_hash_load) > 0.5
+          expr: |
+            max by (namespace, node, group) (max_over_time(althing_state_hash_seconds[1h]))
+            * max by (namespace, node, group) (rate(althing_commit_seconds_count[1h]))
+            / max by (namespace, node, group) (althing_snapshot_interval_blocks / 5) > 0.5
           for: 1h
           labels:
             severity: warning
           annotations:
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} needs {{ $value | humanizePercentage }} of its time to hash the state of group {{ $labels.group }}"
-            description: "Above 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/operations/alerts.md#althingstatehashslow"
+            description: "At 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/operations/alerts.md#althingstatehashslow"
         - alert: AlthingDiskFilling
           expr: |
             max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.15

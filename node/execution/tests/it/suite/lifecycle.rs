@@ -61,6 +61,17 @@ fn parent_init_code() -> Vec<u8> {
 }
 
 #[test]
+fn status_pays_for_reading_an_account_from_the_disk() {
+    let mut chain = Chain::new();
+    let [existing, absent] = [place(2), place(99)].map(|target| {
+        let (found, _, executed) = chain.call(sender(200), LIFE_CYCLE, getStatusCall { target }.abi_encode());
+        assert_eq!(found, status::OK);
+        executed.work[0] as i64 - executed.gas_used as i64
+    });
+    assert_eq!(existing - absent, 5_900);
+}
+
+#[test]
 fn only_a_manager_of_a_create2_factory_manages_what_it_creates() {
     let mut chain = Chain::new();
     let factory = chain.deploy(sender(7), FACTORY);

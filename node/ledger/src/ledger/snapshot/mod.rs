@@ -98,10 +98,9 @@ impl Ledger {
         Ok(committing.transpose()?.flatten().and_then(|it| it.section.snapshot))
     }
 
-    /// Returns how long the latest hashing of the whole state took, as a fraction of the time in which a busy group
-    /// reaches the block that needs the hash. Above 1, blocks wait. It is 0 until this process has hashed a state.
-    pub fn state_hash_load(&self) -> f64 {
-        self.inner.hasher.load(self.snapshots())
+    /// Returns how long the latest hashing of the whole state took, or zero if this process has not hashed a state yet.
+    pub fn state_hash_duration(&self) -> std::time::Duration {
+        self.inner.hasher.latest_duration()
     }
 
     /// Returns the heights above `after` at which a new sealer set takes effect, in ascending order.

@@ -103,7 +103,7 @@ fn root_with_early_walk() -> B256 {
     let ledger = open(&Arc::default());
     advance(&ledger, 200);
     let began = Instant::now();
-    while ledger.state_hash_load() == 0.0 {
+    while ledger.state_hash_duration().is_zero() {
         assert!(began.elapsed() < Duration::from_secs(60), "the state is not hashed");
         std::thread::yield_now();
     }
