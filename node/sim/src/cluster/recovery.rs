@@ -150,11 +150,26 @@ impl Cluster {
         self.reload_files(n);
     }
 
+    /// Whether an honest node has the block from which the last recovery starts, or a later one of that branch.
+    ///
+    /// A node that is refused at that block does not count, because its database may have gone on without the recovery. The
+    /// administrators would otherwise remove all other ledgers, and then that one too.
+    fn can_follow_last_recovery(&self) -> bool {
+        let Some(last) = self.recoveries.last() else {
+            return true;
+        };
+        (0..self.nodes.len()).any(|n| {
+            let node = &self.nodes[n];
+            let is_installed = node.recovery_file == RecoveryFile::Document(Arc::clone(last));
+            let needed = last.height + u64::from(node.record.is_refused && is_installed);
+            self.trusted_head(n).is_some_and(|head| head.height() >= needed)
+        })
+    }
+
     /// Installs the committee's last recovery on all nodes. If no honest node can follow it, because the old sealers have returned in time
     /// and gone on, the committee withdraws it.
     pub(super) fn settle_recovery(&mut self) {
-        let best = self.best_head().map(|head| head.height());
-        if self.recoveries.pop_if(|last| best < Some(last.height)).is_some() {
+        if !self.can_follow_last_recovery() && self.recoveries.pop().is_some() {
             self.say(format_args!("the committee withdraws its recovery"));
         }
         for node in 0..self.nodes.len() {
