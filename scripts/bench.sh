@@ -3,7 +3,7 @@
 #
 #   scripts/bench.sh PART [OPTION…]   bench/README.md lists the parts, `althing-bench --help` the options
 #
-# The measured programs get the release profile, with the ready-made RocksDB. Those that only drive them are development builds,
+# The measured programs, and the client that shares their cores, get the release profile with the ready-made RocksDB. The others are development builds,
 # which share their dependencies with `make up` (ADR 0031).
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
@@ -24,9 +24,9 @@ part=${1:-}
 node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
 case $part in
   pauses) pauses "${@:2}" ;;
-  throughput | latency | idle | memory | restart | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
-  stores) needs=(npm postgres mongodb) measured=("$node") drivers=("$cli" "$bench") ;;
-  peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
+  throughput | latency | idle | memory | restart | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;
+  stores) needs=(npm postgres mongodb) measured=("$node" "$bench") drivers=("$cli") ;;
+  peers) needs=(npm peers) measured=("$node" "$bench") drivers=("$cli") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
   # These run the measured code inside althing-bench.
   gas | select | parallel) needs=() measured=("$bench") drivers=() ;;
