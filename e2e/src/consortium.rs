@@ -13,6 +13,8 @@ use crate::{Account, Edition, Manifests, Member, Rpc, SmChain, binary, ports, ru
 
 /// How long `althing up` may take, first blocks included.
 const UP: Duration = Duration::from_secs(180);
+/// The further time that `althing up` gets for each node, because it starts them one after the other.
+const UP_FOR_EACH_NODE: Duration = Duration::from_secs(5);
 /// Objects without a namespace are in this one.
 const NAMESPACE: &str = "default";
 
@@ -22,6 +24,7 @@ pub struct Consortium {
     folder: TempDir,
     manifests: PathBuf,
     offset: u16,
+    up_timeout: Duration,
     clock: Option<Clock>,
     /// The folder with `althing` and `althing-node` of another build, if the consortium runs those.
     programs: Option<PathBuf>,
@@ -69,6 +72,7 @@ impl Consortium {
             manifests: folder.path().join("manifests"),
             folder,
             offset: ports::free_offset_for(nodes)?,
+            up_timeout: UP + UP_FOR_EACH_NODE * u32::try_from(nodes)?,
             clock: None,
             programs: None,
         })
@@ -121,7 +125,7 @@ impl Consortium {
 
     /// The same with other options.
     pub async fn up_with(&self, options: &[&str]) -> anyhow::Result<String> {
-        run(&mut self.up_command(options)?, UP).await
+        run(&mut self.up_command(options)?, self.up_timeout).await
     }
 
     /// The command that [`Self::up_with`] runs.

@@ -51,7 +51,12 @@ impl Task for SyncTask {
             self.context.group_sender.release_connections();
             return NextPoll::Never;
         }
-        self.step(self.events.try_recv().map_or(SyncEvent::Wake, |event| *event));
+        let began_ms = self.context.clock.monotonic_ms();
+        if let Ok(event) = self.events.try_recv() {
+            self.step(*event);
+        } else if self.sync.wake_ms().is_some_and(|at_ms| at_ms <= began_ms) {
+            self.step(SyncEvent::Wake);
+        }
         Arc::clone(&self.inbox).serve(&mut |peer, payload| self.receive(peer, payload));
         self.serve();
         let now_ms = self.context.clock.monotonic_ms();
@@ -230,8 +235,10 @@ impl SyncTask {
         }
     }
 
-    fn publish(&self) {
-        let view = self.sync.view();
+    fn publish(&mut self) {
+        let Some(view) = self.sync.changed_view() else {
+            return;
+        };
         let height = self.context.ledger.head().height;
         let highest = view.highest.map_or(0, |status| status.height);
         self.context.metrics.sync(view.syncing, highest.max(height));

@@ -50,6 +50,8 @@ pub struct BlockSync {
     uplink: Uplink,
     syncing: bool,
     starting_height: u64,
+    /// Whether the rules were applied since [`Self::changed_view`] was last called.
+    is_view_stale: bool,
     out: Vec<SyncOutput>,
 }
 
@@ -73,6 +75,7 @@ impl BlockSync {
             uplink: Uplink::default(),
             syncing: false,
             starting_height: 0,
+            is_view_stale: true,
             out: Vec::new(),
         }
     }
@@ -120,12 +123,18 @@ impl BlockSync {
         if !self.is_due(now.monotonic_ms, host, &peer, payload) {
             return vec![SyncOutput::NotDue];
         }
-        let local = host.local();
         match SyncMessage::decode(payload) {
             Ok(SyncMessage::Status(status)) => {
+                let is_repeated = self.peers.is_repeated(&peer, status);
                 self.received_ms.insert(peer, now.monotonic_ms);
                 self.peers.announced(peer, status, now.unix_ms);
-                self.notify_removed(host, &peer, status.height, self.status(&local, now.unix_ms));
+                if !host.receives_status(&peer) {
+                    self.notify_removed(now, host, &peer, status.height);
+                } else if is_repeated {
+                    // Every member repeats its status each second, and the rules look at all statuses. Applying them here
+                    // would cost each node the square of the group's size, so the next tick does it.
+                    return Vec::new();
+                }
             }
             Ok(SyncMessage::Request(request)) => self.requests.push(peer, request, now.monotonic_ms),
             Ok(SyncMessage::Blocks(blocks)) => {
@@ -137,7 +146,7 @@ impl BlockSync {
             }
             Err(error) => self.out.push(SyncOutput::Malformed { peer, error }),
         }
-        self.apply_rules(now.monotonic_ms, host, &local)
+        self.apply_rules(now.monotonic_ms, host, &host.local())
     }
 
     /// Answers one peer's request for blocks, if one is due. `elapsed` returns the time since `now_ms`, which counts
@@ -188,6 +197,12 @@ impl BlockSync {
             peers: peers.map(|(peer, status)| (*peer, *status)).collect(),
             received_ms: self.received_ms.clone(),
         }
+    }
+
+    /// Returns [`Self::view`] if it may have changed since the last call. The time of a status that a member merely
+    /// repeated counts as a change only at the next tick.
+    pub fn changed_view(&mut self) -> Option<SyncView> {
+        std::mem::take(&mut self.is_view_stale).then(|| self.view())
     }
 
     fn send(&mut self, to: To, message: SyncMessage) {
@@ -243,23 +258,21 @@ impl BlockSync {
     }
 
     /// Announces to a peer that was removed while offline the blocks up to its removal, and no later ones. It would otherwise wait forever.
-    fn notify_removed(&mut self, host: &dyn SyncHost, peer: &NodeId, its_height: u64, own: Status) {
-        if host.receives_status(peer) {
-            return;
-        }
+    fn notify_removed(&mut self, now: Now, host: &dyn SyncHost, peer: &NodeId, its_height: u64) {
         let last = serve::readable(host, peer, its_height.saturating_add(1)).last();
         if let Some((height, hash)) = last.and_then(|height| Some((height, host.hash(height)?))) {
             let status = Status {
                 height,
                 hash,
                 distance: None,
-                ..own
+                ..self.status(&host.local(), now.unix_ms)
             };
             self.send(To::One(*peer), SyncMessage::Status(status));
         }
     }
 
     fn apply_rules(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) -> Vec<SyncOutput> {
+        self.is_view_stale = true;
         if !self.may_begin
             && !local.is_below_checkpoint
             && may_begin(&self.own, local, self.peers.statuses(), self.fault_model)

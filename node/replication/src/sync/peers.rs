@@ -76,6 +76,13 @@ impl SyncPeers {
         self.statuses.insert(peer, status);
     }
 
+    /// Returns whether `status` differs from the peer's previous one in nothing but its time.
+    pub(super) fn is_repeated(&self, peer: &NodeId, status: Status) -> bool {
+        let unix_ms = status.unix_ms;
+        let previous = self.statuses.get(peer);
+        previous.is_some_and(|previous| Status { unix_ms, ..*previous } == status)
+    }
+
     /// Returns how many milliseconds the median of the sealers' clocks, including this node's, is ahead of this node's
     /// clock. One false or delayed status does not distort it.
     pub(super) fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
