@@ -127,6 +127,9 @@ pub trait Backend: Send + Sync {
     /// Reads the private key with which `agency` signs governance votes. The agency's keys must be in this namespace.
     fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
 
+    /// Reads the private key of `agency`'s administrators, which also signs the agency's bearer tokens.
+    fn admin_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
+
     /// Reads the private key of a bridge's agent in this namespace. Its account is an owner of the bridge's Safes.
     fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey>;
 

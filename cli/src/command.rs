@@ -11,7 +11,7 @@ use crate::backend::Backend;
 use crate::status::{NamespaceStatus, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
-use crate::{ExitStatus, bridge, console, describe_error, doctor, founding, recover, state, store, vote};
+use crate::{ExitStatus, bridge, console, describe_error, doctor, founding, recover, state, store, token, vote};
 
 /// The pause between two queries of `status --watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -20,9 +20,9 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// and how it opens backends from those options.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Program: Sized {
-    /// The additional options of `recover`, `console`, `state` and `bridge`.
+    /// The additional options of `recover`, `console`, `token create`, `state` and `bridge`.
     type NamespaceOptions: Args + Debug;
-    /// The additional options of `init` and the invitation commands.
+    /// The additional options of `init`, the invitation commands and `token revoke`.
     type FoundingOptions: Args + Debug;
     /// The additional options of `approvals` and `vote`.
     type VoteOptions: Args + Debug;
@@ -91,6 +91,9 @@ pub enum Command<P: Program> {
         #[command(flatten)]
         options: P::NamespaceOptions,
     },
+    /// Issue and revoke the bearer tokens with which applications use a group
+    #[command(subcommand)]
+    Token(token::Command<P::NamespaceOptions, P::FoundingOptions>),
     /// Move the state of another chain, or of a group, into a new group
     #[command(subcommand)]
     State(state::Command<P::NamespaceOptions>),
@@ -131,6 +134,12 @@ impl<P: Program> Command<P> {
             }
             Self::Console { args, options } => {
                 return console::run(open(Selection::Namespace(options)).await?, args, format).await;
+            }
+            Self::Token(token::Command::Create { args, options }) => {
+                token::create(&*open(Selection::Namespace(options)).await?, args, format).await
+            }
+            Self::Token(token::Command::Revoke { args, common }) => {
+                token::revoke(&*open(Selection::Founding(common)).await?, args, common, format).await
             }
             Self::State(state::Command::Import(args)) => state::import(args, format),
             Self::State(state::Command::Export { args, options }) => {

@@ -26,6 +26,7 @@
 //! - `resume` decides which groups of a restored namespace can be recovered without other agencies.
 //! - `backup` backs up and restores ledgers, and `store` verifies external databases.
 //! - `console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect with.
+//! - `token` issues and revokes the bearer tokens with which other applications connect.
 //! - `genesis` reads other nodes' genesis files, and `import` generates manifests from FISCO's node folders.
 //! - `bridge` operates token bridges, and `privacy` creates keys, ciphertexts and signatures for the privacy contracts.
 //!
@@ -67,6 +68,7 @@ pub mod store;
 pub mod terminal;
 #[cfg(test)]
 mod testing;
+pub mod token;
 pub mod vote;
 pub mod yaml_text;
 

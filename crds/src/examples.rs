@@ -47,6 +47,7 @@ pub fn agency() -> Agency {
         approval: Some(Approval::Manifest),
         image: None,
         suspend: false,
+        tokens: None,
     };
     Agency::new("agency-a", spec)
 }
@@ -71,6 +72,7 @@ pub fn external_agency() -> Agency {
         approval: None,
         image: None,
         suspend: false,
+        tokens: None,
     };
     Agency::new("agency-b", spec)
 }

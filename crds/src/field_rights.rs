@@ -36,7 +36,7 @@ const GUARDS: [FieldGuard; 6] = [
     FieldGuard {
         name: "governed-agencies",
         plurals: &["agencies"],
-        fields: &["approval", "certificate", "external", "consortium"],
+        fields: &["approval", "certificate", "external", "consortium", "tokens"],
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },

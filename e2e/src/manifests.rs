@@ -143,6 +143,10 @@ pub struct Manifests {
     pub recovery: Option<String>,
     /// The contracts in `genesis.predeploys` of every group.
     pub predeploys: &'static [&'static str],
+    /// Whether only the agency has the permission to read the groups.
+    pub restricts_reading: bool,
+    /// `spec.tokens` of the agency.
+    pub tokens: Option<serde_json::Value>,
 }
 
 impl Manifests {
@@ -166,6 +170,8 @@ impl Manifests {
             backups: BTreeMap::new(),
             recovery: None,
             predeploys: &PREDEPLOYS,
+            restricts_reading: false,
+            tokens: None,
         }
     }
 
@@ -193,12 +199,17 @@ impl Manifests {
             backups: BTreeMap::new(),
             recovery: None,
             predeploys: &PREDEPLOYS,
+            restricts_reading: false,
+            tokens: None,
         }
     }
 
     /// The documents.
     pub fn render(&self) -> String {
         let mut text = HEAD.replace("EDITION", self.edition.as_str());
+        if let Some(tokens) = &self.tokens {
+            text = text.replace("approval: Manifest", &format!("approval: Manifest, tokens: {tokens}"));
+        }
         for node in 0..self.nodes {
             let (mut storage, mut secret) = self.stores.get(&node).map(|it| it.render(node)).unwrap_or_default();
             if let Some((field, document)) = self.backups.get(&node).map(|it| it.render(node)) {
@@ -237,6 +248,9 @@ impl Manifests {
                  consensus: {{{consensus}, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
                  committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [{predeploys}]\n"
             );
+            if self.restricts_reading {
+                text += "    permissions: {read: [agency/agency-a]}\n";
+            }
             if let Some(address) = self.funded {
                 let _ = writeln!(
                     text,

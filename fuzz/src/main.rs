@@ -16,7 +16,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/check/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 17] = [
+const DECODERS: [(&str, Decoder); 18] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -28,6 +28,7 @@ const DECODERS: [(&str, Decoder); 17] = [
     ("websocket", althing_rpc::fuzzing::frames),
     ("channel", althing_rpc::fuzzing::channel),
     ("amop", althing_rpc::fuzzing::amop),
+    ("token", althing_tokens::fuzzing::token),
     ("ini", |data| text(data, ini)),
     ("genesis", |data| text(data, genesis_file)),
     ("pem", |data| text(data, pem)),

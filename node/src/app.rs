@@ -11,6 +11,7 @@ use std::time::Duration;
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
 use althing_rpc::{AdminToken, ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
+use althing_tokens::Authenticator;
 use althing_types::NodeId;
 use althing_types::config::NodeConfig;
 use althing_types::genesis::Cryptography;
@@ -85,6 +86,8 @@ impl Node {
         let key = files.key(&config, suite.as_ref())?;
         let own = NodeId::new(key.public_key());
         let settings = files.network_settings(&config)?;
+        let tokens = Arc::new(Authenticator::default());
+        tokens.set_policy(files.token_policy(&config)?, &tokio::runtime::Handle::current());
         let mut registry = Registry::default();
         let metrics = NodeMetrics::register(&mut registry);
         watcher.register(&mut registry);
@@ -135,7 +138,13 @@ impl Node {
         });
         let tls = rpc_tls(&files, &config)?;
         let channel_tls = channel::load(&files, &config, &mut registry)?;
-        let serve = serve_config(&config, tls.clone(), channel_tls.clone(), connections);
+        let serve = serve_config(
+            &config,
+            tls.clone(),
+            channel_tls.clone(),
+            Arc::clone(&tokens),
+            connections,
+        );
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
@@ -164,6 +173,7 @@ impl Node {
             rpc: Arc::clone(&rpc),
             rpc_tls: tls,
             channel_tls,
+            tokens,
         };
         watcher.watch(reloaded, stop.clone());
         unless_started.0 = None;
@@ -283,6 +293,7 @@ fn serve_config(
     NodeConfig { rpc, flow, .. }: &NodeConfig,
     tls: Option<Arc<RpcListenerTls>>,
     channel_tls: Option<Arc<RpcListenerTls>>,
+    tokens: Arc<Authenticator>,
     connections: usize,
 ) -> ServeConfig {
     let origins = Origins::from_list(&rpc.cors_origins);
@@ -305,6 +316,7 @@ fn serve_config(
             tls,
         }),
         token: AdminToken::generate(),
+        tokens,
         origins,
         limits,
     }

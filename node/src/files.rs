@@ -18,6 +18,7 @@ use althing_types::config::{
 };
 use althing_types::genesis::{GenesisError, genesis_hash, parse_genesis};
 use althing_types::recovery::parse_recovery;
+use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{B256, Genesis, GroupId, NodeId};
 
 const ISSUED: &str = "put the file there that the agency issued";
@@ -111,7 +112,8 @@ impl NodeFiles {
         self.base.join(&config.security.data_path).join(file)
     }
 
-    /// Returns the files that trigger a reload when they change: `config.ini`, keys, certificates and the peer list.
+    /// Returns the files that trigger a reload when they change: `config.ini`, keys, certificates, the peer list and the
+    /// token policy.
     pub fn watched(&self, config: &NodeConfig) -> Vec<PathBuf> {
         let security = &config.security;
         let mut watched = vec![
@@ -119,6 +121,7 @@ impl NodeFiles {
             self.security(config, &security.certificate),
             self.security(config, &security.key),
             self.security(config, &security.chain_certificates),
+            self.security(config, POLICY_FILE),
             self.nodes_json(config),
         ];
         if let Some(tls) = &config.rpc.tls {
@@ -222,6 +225,22 @@ impl NodeFiles {
             agencies: config.blacklist.agencies.clone(),
             serials: config.blacklist.serials.iter().map(serial).collect::<Result<_, _>>()?,
         })
+    }
+
+    /// Reads `tokens.json`, or returns `None` if it does not exist. The agency's key is left out if it is blacklisted, so
+    /// that revoking a stolen key also revokes the tokens that it signs.
+    pub(crate) fn token_policy(&self, config: &NodeConfig) -> Result<Option<TokenPolicy>, FilesError> {
+        let file = self.security(config, POLICY_FILE);
+        if !file.exists() {
+            return Ok(None);
+        }
+        let text = read(&file, "make it readable or remove it")?;
+        let mut policy: TokenPolicy = serde_json::from_str(&text).map_err(|error| FilesError::Value {
+            file,
+            what: error.to_string(),
+        })?;
+        policy.key.take_if(|key| config.blacklist.node_ids.contains(key));
+        Ok(Some(policy))
     }
 
     /// Returns the peer addresses from `config.ini` and the optional `nodes.json`, without duplicates.

@@ -1,4 +1,4 @@
-//! Renders the files in a node's folder: its configuration, peer list and certificates, and each group's genesis and
+//! Renders the files in a node's folder: its configuration, peer list, certificates and token policy, and each group's genesis and
 //! settings.
 //!
 //! Each configuration file is rendered by a typed writer of `althing_types`, parsed back and compared with its input.
@@ -16,6 +16,7 @@ use althing_types::config::{
 };
 use althing_types::genesis::{parse_genesis, render_genesis};
 use althing_types::recovery::{parse_recovery, render_recovery};
+use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{AgencyKey, B256, GroupId, Recovery};
 
 use crate::clients::ListenerFiles;
@@ -52,6 +53,7 @@ pub fn node_files(
     agency_keys: BTreeSet<AgencyKey>,
     groups: &[&GroupFacts],
     peers: &[Peer],
+    tokens: Option<&TokenPolicy>,
 ) -> Outcome<NodeFiles> {
     let config = NodeConfig {
         agency_keys,
@@ -80,6 +82,12 @@ pub fn node_files(
         ),
         (folders.configured(names.node_id), format!("{}\n", node.node_id)),
     ];
+    if let Some(tokens) = tokens {
+        texts.push((
+            folders.configured(POLICY_FILE),
+            format!("{}\n", serde_json::json!(tokens)),
+        ));
+    }
     let mut settings_digests = BTreeMap::new();
     for group in groups {
         let id = group.group.id;

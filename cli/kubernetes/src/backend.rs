@@ -402,6 +402,10 @@ impl Backend for ClusterBackend {
         Box::pin(async move { self.key(&Identity::Governance(agency.clone())).await })
     }
 
+    fn admin_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
+        Box::pin(async move { self.key(&Identity::Admin(agency.clone())).await })
+    }
+
     fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey> {
         Box::pin(async move { self.key(&Identity::Agent(agent.clone())).await })
     }

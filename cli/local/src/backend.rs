@@ -122,6 +122,14 @@ impl Backend for LocalBackend {
         Box::pin(async move { Ok(self.local.governance_key(&self.namespace, agency)?) })
     }
 
+    fn admin_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
+        Box::pin(async move {
+            Ok(self
+                .local
+                .private_key(&self.namespace, &Identity::Admin(agency.clone()))?)
+        })
+    }
+
     fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey> {
         Box::pin(async move {
             Ok(self

@@ -81,7 +81,7 @@ pub struct Common<P: Args> {
     pub dir: PathBuf,
     /// Only write the folder; repeat the command when it has been applied
     #[arg(long)]
-    pub(super) no_apply: bool,
+    pub(crate) no_apply: bool,
     /// How long to wait, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub timeout: u64,

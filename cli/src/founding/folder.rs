@@ -29,7 +29,7 @@ const KINDS: [&str; 4] = ["Consortium", "Agency", "Node", "Group"];
 
 /// An in-memory copy of an agency's folder of manifests. Edits reach the disk only through `save`.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Folder {
+pub(crate) struct Folder {
     pub(super) namespace: Namespace,
     /// The content of each file, by file name.
     pub(super) files: BTreeMap<String, String>,
@@ -61,7 +61,7 @@ pub(super) fn parse(objects: &[Value], source: &str, namespace: &Namespace) -> a
 impl Folder {
     /// Reads the manifests, drafts, invitation copies and text files in the directory `path`. Returns an empty folder
     /// if the directory does not exist.
-    pub(super) fn load(path: &Path, namespace: Namespace) -> anyhow::Result<Self> {
+    pub(crate) fn load(path: &Path, namespace: Namespace) -> anyhow::Result<Self> {
         let mut files = BTreeMap::new();
         let entries = path.exists().then(|| fs::read_dir(path)).transpose();
         for entry in entries
@@ -92,7 +92,7 @@ impl Folder {
     /// the paths of the new and changed files.
     ///
     /// All content goes to temporary files first, so a full disk causes an error before any file is replaced.
-    pub(super) fn save(&self, before: &Self, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    pub(crate) fn save(&self, before: &Self, path: &Path) -> anyhow::Result<Vec<PathBuf>> {
         let failed = || format!("write into {}", path.display());
         let changed = self
             .files
@@ -141,7 +141,7 @@ impl Folder {
         all
     }
 
-    pub(super) fn manifests(&self) -> anyhow::Result<NamespaceManifests> {
+    pub(crate) fn manifests(&self) -> anyhow::Result<NamespaceManifests> {
         parse(&self.objects(), "the folder", &self.namespace)
     }
 
@@ -155,7 +155,7 @@ impl Folder {
         Ok((file.clone(), at, object))
     }
 
-    pub(super) fn get(&self, kind: &str, name: &str) -> anyhow::Result<Value> {
+    pub(crate) fn get(&self, kind: &str, name: &str) -> anyhow::Result<Value> {
         Ok(self.find(kind, name)?.2)
     }
 
@@ -183,7 +183,7 @@ impl Folder {
         Ok(())
     }
 
-    pub(super) fn set(&mut self, (kind, name): (&str, &str), path: &[&str], value: Value) -> anyhow::Result<()> {
+    pub(crate) fn set(&mut self, (kind, name): (&str, &str), path: &[&str], value: Value) -> anyhow::Result<()> {
         let (file, at, _) = self.find(kind, name)?;
         let text = self.files.entry(file).or_default();
         let edited = yaml_text::set(&text[at.clone()], path, value)?;

@@ -17,7 +17,7 @@
 mod applicant;
 mod approve;
 mod args;
-mod folder;
+pub(crate) mod folder;
 mod init;
 pub mod letter;
 mod registrar;

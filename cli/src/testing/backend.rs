@@ -124,6 +124,10 @@ impl Backend for FakeBackend {
         })
     }
 
+    fn admin_key<'a>(&'a self, _: &'a AgencyName) -> Pending<'a, PrivateKey> {
+        unreachable!("no test uses this")
+    }
+
     fn agent_key<'a>(&'a self, _: &'a AgentName) -> Pending<'a, PrivateKey> {
         unreachable!("no test uses this")
     }

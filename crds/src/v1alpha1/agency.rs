@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::common::{Attestation, FactSource};
 use super::group::AgreedMember;
 use super::template::Template;
+use super::tokens::AgencyTokens;
 
 /// A CEL rule that makes the voting account of an agency managed elsewhere (`spec.external.governanceAccount`)
 /// immutable once the operator has accepted it into the status. A value that was never accepted can still be corrected.
@@ -54,6 +55,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
         .message("spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.suspend))").message("spec.external excludes spec.image and spec.suspend: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
+    validation = Rule::new("!has(self.external) || !has(self.tokens)").message("spec.external excludes spec.tokens: it applies only to a local agency"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct AgencySpec {
@@ -85,6 +87,10 @@ pub struct AgencySpec {
     /// Consortium's template. A change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
+    /// The bearer tokens that the agency's nodes accept on JSON-RPC, besides those from `althing token create`. A change
+    /// needs no restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tokens: Option<AgencyTokens>,
 }
 
 /// Selects the governance changes for which the operator casts the agency's vote. With `Manifest`, the default, it

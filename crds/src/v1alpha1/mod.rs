@@ -21,6 +21,7 @@ mod permissions;
 mod storage;
 mod template;
 mod timestamp;
+mod tokens;
 mod tolerance;
 mod verification;
 
@@ -56,5 +57,6 @@ pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, Perm
 pub use storage::{NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase};
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
+pub use tokens::{AgencyTokens, ClaimGrant, ServiceAccountGrant, TokenIssuer, TokenRole};
 pub use tolerance::{AgencyPowers, AgencyTolerance, Power};
 pub use verification::{FailedVerification, VerificationStatus};

@@ -18,7 +18,7 @@ spec:
         - agency: bank-d
     # They hold from block 0 on. `agreed.permissions` changes them by vote (docs/permissions.md).
     permissions:
-      # Clients with a certificate of one of these agencies.
+      # Clients with a token or a certificate of one of these agencies.
       read: [agency/bank-a, agency/bank-b, agency/bank-c, agency/bank-d, agency/regulator]
       # Each bank's governance account, and the accounts that it puts on its list.
       send: [agency/bank-a, agency/bank-b, agency/bank-c, agency/bank-d]

@@ -30,6 +30,10 @@ objects:
   Node: {"": [node-0, node-1, node-2, node-3, node-4], external: [node-b]}
 
 around:
+  Agency:
+    "tokens.issuers[]": {url: "https://login.invalid", audience: althing, grants: [&grant {claim: groups, value: auditors, role: Read}]}
+    "tokens.issuers[].grants[]": *grant
+    "tokens.serviceAccounts[]": {namespace: shop, name: default, role: Read}
   Bridge:
     contracts: {foreign: *account, home: *account}
     contracts.founding: {threshold: 2, accounts: &founders [*account, "0x3333333333333333333333333333333333333333"]}
@@ -167,6 +171,19 @@ values:
 
   Agency:
     approval: {usual: Manual}
+    "tokens.issuers[].url": {usual: "https://login.bank.example", wrong: "http://login.bank.example"}
+    "tokens.issuers[].audience": {usual: ledger}
+    "tokens.issuers[].caCertificates": {wrong: "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"}
+    "tokens.issuers[].keys": {wrong: '{"keys": [{"kty": "oct", "k": "AAAA"}]}'}
+    "tokens.issuers[].grants[].claim": {usual: realm_access.roles}
+    "tokens.issuers[].grants[].value": {usual: traders}
+    "tokens.issuers[].grants[].role": {usual: Send}
+    "tokens.issuers[].grants[].groups": {usual: [group-1], wrong: [nothing]}
+    "tokens.serviceAccounts[].namespace": {usual: bank}
+    "tokens.serviceAccounts[].name": {usual: indexer}
+    "tokens.serviceAccounts[].role": {usual: Send}
+    "tokens.serviceAccounts[].groups": {usual: [group-1], wrong: [nothing]}
+    tokens.revoked: {usual: [subject/explorer]}
     image: {usual: *image}
     suspend: {usual: false}
     certificate: {wrong: &nothing "-----BEGIN CERTIFICATE-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE-----\n", others: "$agency/agency-b/spec/external/certificate"}

@@ -17,7 +17,7 @@ use crate::room;
 /// A whole client suite.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-fn clients(folder: &str) -> PathBuf {
+pub(crate) fn clients(folder: &str) -> PathBuf {
     repository().join("e2e").join("clients").join(folder)
 }
 
@@ -42,13 +42,13 @@ async fn keeps_its_promises(mut suite: Command, last_line: &str) {
     assert!(said.contains(last_line), "no line '{last_line}' in:\n{said}");
 }
 
-fn node_script(script: &str) -> Command {
+pub(crate) fn node_script(script: &str) -> Command {
     let mut command = Command::new("node");
     command.arg(script).current_dir(clients("js"));
     command
 }
 
-fn python() -> Command {
+pub(crate) fn python() -> Command {
     Command::new(cache().unwrap().join("venv").join("bin").join("python"))
 }
 

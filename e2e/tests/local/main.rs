@@ -52,6 +52,7 @@ mod socket;
 mod sql;
 mod store_verify;
 mod stores;
+mod tokens;
 mod torture;
 mod undeclared;
 mod upgrades;

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -34,6 +35,32 @@ pub fn config(
         Some(ClientCertificate { chain, key }) => builder.with_client_auth_cert(chain, key),
         None => Ok(builder.with_no_client_auth()),
     }
+}
+
+/// Builds a configuration that trusts the certificate authorities in `pem`, or the operating system's if `pem` is empty.
+///
+/// # Errors
+///
+/// Fails if `pem` has text but no certificate.
+pub fn trusting(pem: &str) -> Result<ClientConfig, TrustError> {
+    if pem.is_empty() {
+        return Ok(config(system_roots(), None)?);
+    }
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten());
+    if roots.is_empty() {
+        return Err(TrustError::NoCertificate);
+    }
+    Ok(config(roots, None)?)
+}
+
+/// The reason why [`trusting`] has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum TrustError {
+    #[error("it has no certificate in PEM")]
+    NoCertificate,
+    #[error(transparent)]
+    Tls(#[from] rustls::Error),
 }
 
 /// Reads the operating system's root certificates from disk, and skips those that cannot be parsed.

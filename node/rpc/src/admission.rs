@@ -3,7 +3,9 @@
 
 use althing_types::GroupId;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, UNAUTHORIZED};
+use althing_types::tokens::Role;
 
+use crate::audit;
 use crate::backend::{GroupUnavailable, HOW_TO_READ};
 use crate::error::RpcError;
 use crate::session::Session;
@@ -19,14 +21,46 @@ impl Session {
             return Ok(());
         }
         let group = id.and_then(|id| self.context.node.group(id).ok());
-        match &group {
-            Some(group) => self.access.authorize(&**group)?,
-            None => self.authorize_node()?,
-        }
+        let verdict = match &group {
+            Some(group) => self.access.authorize(&**group).map_err(RpcError::from),
+            None => self.authorize_node(),
+        };
+        verdict.inspect_err(|refusal| self.audit_refusal(refusal))?;
         let of_group = group.and_then(|group| group.requests_per_second());
         let of_node = self.limits().requests_per_second;
         let limits = [of_group.map(|rate| (id, rate)), of_node.map(|rate| (None, rate))];
         self.context.request_rates.take(limits)
+    }
+
+    /// Authorises a call of the administrative `method`, and writes it to the audit log. `group` is the group that it names.
+    pub(crate) fn admit_administration(&self, method: &str, group: Option<GroupId>) -> Result<(), RpcError> {
+        let verdict = self.access.authorize_admin(method);
+        let subject = self.access.subject();
+        let subject = subject.as_deref().unwrap_or("anonymous");
+        match verdict {
+            Ok(()) => audit::administrative_call(subject, self.peer, method, group),
+            Err(_) => audit::refused_administration(subject, self.peer, method),
+        }
+        verdict
+    }
+
+    /// Checks that the client's token, if it has one, permits it to submit transactions to `group`.
+    pub(crate) fn authorize_sending(&self, group: GroupId) -> Result<(), RpcError> {
+        if self.access.token_allows(Role::Send, group) {
+            return Ok(());
+        }
+        let message = format!("the token may only read group {group}; request one with the role send");
+        let refusal = RpcError::new(UNAUTHORIZED, message);
+        self.audit_refusal(&refusal);
+        Err(refusal)
+    }
+
+    /// Writes a refused call to the audit log, if the client has presented a credential.
+    fn audit_refusal(&self, refusal: &RpcError) {
+        if let Some(subject) = self.access.subject() {
+            let cause = refusal.message.split(';').next().unwrap_or_default();
+            audit::refused_access(&subject, self.peer, cause);
+        }
     }
 
     /// Returns each running group with the result of checking this client against its allowlist and read permission.
@@ -50,6 +84,7 @@ impl Session {
                 NOT_ON_ALLOWLIST,
                 "show a certificate whose public key is in a group's sdk_allowlist".to_owned(),
             ),
+            Some(GroupUnavailable::NotInToken(_)) => (UNAUTHORIZED, "its token is for other groups".to_owned()),
             Some(_) => (UNAUTHORIZED, format!("it needs the permission read; {HOW_TO_READ}")),
         };
         let message = format!("no group of this node admits this client: {remedy}");

@@ -35,13 +35,14 @@ pub(crate) async fn run<T: Send + 'static>(
 }
 
 /// Submits transactions to the pool, and returns the result for each in order. Signatures are verified on a blocking
-/// thread, within the limit on concurrent submissions. Fails if the deadline passes.
+/// thread, within the limit on concurrent submissions. Fails if the client's token may not send, or the deadline passes.
 pub(crate) async fn submit_to_pool(
     session: &Arc<Session>,
     group: Arc<dyn GroupBackend>,
     transactions: Vec<Bytes>,
     deadline: Instant,
 ) -> Result<Vec<Result<B256, SubmitError>>, RpcError> {
+    session.authorize_sending(group.info().group)?;
     let submitted = run(session, &session.context.submissions, move |session, _| {
         Ok(group.submit(session.client_number(), transactions))
     });

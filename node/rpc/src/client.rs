@@ -5,16 +5,20 @@
 //! | plain, on loopback | programs that present the admin token; never web pages |
 //! | plain, elsewhere | none |
 //! | TLS | clients that present the *admin* certificate of the node's own agency |
+//!
+//! A request with a bearer token has the rights of that token alone, on any listener, and is never an administrator's.
 
 use std::collections::HashMap;
 use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use althing_tokens::Bearer;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::permissions::Grantees;
 use althing_types::rpc_code::UNAUTHORIZED;
-use althing_types::{Address, AgencyKeyHash, NodeId};
+use althing_types::tokens::Role;
+use althing_types::{Address, AgencyKeyHash, GroupId, NodeId};
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
 use parking_lot::{Mutex, RwLock};
@@ -100,7 +104,7 @@ pub(crate) enum Access {
     /// A client of a loopback listener without TLS that has not presented the admin token.
     Loopback,
     /// A client of a loopback listener without TLS that has presented the admin token.
-    Token,
+    AdminToken,
     /// A web page that calls a loopback listener without TLS. It is never an administrator.
     WebPage,
     /// A client of a listener without TLS that other machines can reach.
@@ -109,6 +113,8 @@ pub(crate) enum Access {
     Anonymous,
     /// A TLS client with a verified certificate.
     Authenticated(SharedClient),
+    /// A client of any listener that has presented a valid bearer token.
+    Bearer(Arc<Bearer>),
 }
 
 impl Access {
@@ -129,7 +135,7 @@ impl Access {
             || headers.contains_key(header::ORIGIN) || headers.get(header::HOST).is_some_and(|it| !is_local(it));
         match self {
             Self::Loopback if is_page() => Self::WebPage,
-            Self::Loopback if token.is_presented_in(headers) => Self::Token,
+            Self::Loopback if token.is_presented_in(headers) => Self::AdminToken,
             other => other.clone(),
         }
     }
@@ -138,20 +144,45 @@ impl Access {
     /// may: they can read the node's disk anyway, and the operator, which is one, must read the chain to cast
     /// governance votes.
     fn may_read(&self, readers: &Grantees) -> bool {
-        let is_named = || matches!(self, Self::Authenticated(client) if client.read().is_among(readers));
+        let is_named = || match self {
+            Self::Authenticated(client) => client.read().is_among(readers),
+            Self::Bearer(bearer) => readers.name_agency(bearer.account),
+            _ => false,
+        };
         readers.is_open() || is_named() || self.is_administrator()
+    }
+
+    /// Returns whether the client's token, if it has one, gives it `role` in `group`.
+    pub(crate) fn token_allows(&self, role: Role, group: GroupId) -> bool {
+        match self {
+            Self::Bearer(bearer) => bearer.role_in(group) >= Some(role),
+            _ => true,
+        }
+    }
+
+    /// Returns the client's name for the audit log, or `None` if it has presented no valid credential.
+    pub(crate) fn subject(&self) -> Option<String> {
+        match self {
+            Self::AdminToken => Some("admin token".to_owned()),
+            Self::Authenticated(client) => {
+                let client = client.read();
+                Some(format!("certificate {} of {}", client.name, client.agency))
+            }
+            Self::Bearer(bearer) => Some(format!("{} of {}", bearer.subject, bearer.issuer)),
+            Self::Loopback | Self::WebPage | Self::Plain | Self::Anonymous => None,
+        }
     }
 
     /// Returns whether the client may call administrative methods.
     pub(crate) fn is_administrator(&self) -> bool {
         match self {
             Self::Authenticated(client) => client.read().is_administrator(),
-            other => matches!(other, Self::Token),
+            other => matches!(other, Self::AdminToken),
         }
     }
 
-    /// Checks the client against a group's `sdk_allowlist` and read permission. Administrators, such as the operator,
-    /// always pass.
+    /// Checks the client against a group's `sdk_allowlist` and read permission, and against the groups of its token.
+    /// Administrators, such as the operator, always pass.
     pub(crate) fn authorize(&self, group: &dyn GroupBackend) -> Result<(), GroupUnavailable> {
         let public_key = match self {
             Self::Authenticated(client) => client.read().public_key,
@@ -161,6 +192,8 @@ impl Access {
             Err(GroupUnavailable::NotOnAllowlist(group.info().group))
         } else if !self.may_read(&group.readers()) {
             Err(GroupUnavailable::NotPermitted(group.info().group))
+        } else if !self.token_allows(Role::Read, group.info().group) {
+            Err(GroupUnavailable::NotInToken(group.info().group))
         } else {
             Ok(())
         }
@@ -170,7 +203,7 @@ impl Access {
     pub(crate) fn authorize_admin(&self, method: &str) -> Result<(), RpcError> {
         let needed = "the admin certificate of this node's own agency";
         let found = match self {
-            Self::Token => return Ok(()),
+            Self::AdminToken => return Ok(()),
             Self::Loopback => {
                 let message = format!(
                     "{method} administers the node and needs the header `Authorization: Bearer TOKEN`, which is missing or wrong; the node writes a new \
@@ -192,6 +225,10 @@ impl Access {
                      set tls_cert, tls_key and tls_client_ca in config.ini [rpc] and show {needed}, \
                      or let jsonrpc_listen_ip be a loopback address"
                 );
+                return Err(RpcError::new(UNAUTHORIZED, message));
+            }
+            Self::Bearer(_) => {
+                let message = format!("{method} administers the node, which a bearer token never permits");
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }
             Self::Anonymous => "no client certificate was shown".to_owned(),

@@ -112,10 +112,12 @@ pub(crate) struct Connection {
     pub(crate) permit: Arc<ConnectionPermit>,
     /// The client's identity by IP address, which is used if it presents no certificate.
     pub(crate) client_id: ClientId,
+    /// The address from which the client has connected.
+    pub(crate) peer: SocketAddr,
 }
 
 impl Connection {
-    /// Returns the identity to which per-client limits apply: the certificate if the client presented one, and
+    /// Returns the identity to which per-client limits apply without a token: the certificate if the client presented one, and
     /// otherwise its address.
     pub(crate) fn client_id(&self) -> ClientId {
         match &self.access {
@@ -130,8 +132,8 @@ impl Connection {
         clients: &Arc<LiveClients>,
         stream: TcpStream,
         cors: CorsLayer,
-        peer: SocketAddr,
     ) {
+        let peer = self.peer;
         let metrics = self.context.metrics.clone();
         let accepting = async {
             // An HTTP method begins with a capital letter, and a TLS record never does.
@@ -219,11 +221,18 @@ impl Connection {
 
     async fn answer(mut self, request: HttpRequest<HttpBody>) -> HttpResponse {
         let limits = self.context.limits.clone();
-        let mut request = match prepare(&self, request) {
-            Ok(request) => request,
+        let token = match self.token_of(request.headers()).await {
+            Ok(token) => token,
+            Err(refusal) => return *refusal,
+        };
+        let (mut request, client_id) = match prepare(&self, request, token) {
+            Ok(prepared) => prepared,
             Err(refusal) => return *refusal,
         };
         let is_upgrade = is_upgrade_request(&request);
+        if is_upgrade {
+            self.flow.handshake.set_client(client_id.clone());
+        }
         if is_upgrade && !(request.body().is_end_stream() && self.flow.handshake.upgrade()) {
             let error = RpcError::new(
                 INVALID_REQUEST,
@@ -233,11 +242,8 @@ impl Connection {
         }
         // Held until the session of an upgraded connection ends.
         request.extensions_mut().insert(Arc::clone(&self.permit));
-        let arrived = tokio::time::timeout(
-            limits.arrival_timeout,
-            body::read(&self.context, &self.client_id(), request),
-        )
-        .await;
+        let arrived =
+            tokio::time::timeout(limits.arrival_timeout, body::read(&self.context, &client_id, request)).await;
         let (request, _memory) = match arrived {
             Ok(Ok(arrived)) => arrived,
             Ok(Err(refusal)) => return *refusal,
@@ -247,7 +253,7 @@ impl Connection {
             }
         };
         let bytes = request.body().size_hint().lower() as usize;
-        if let Some(turn) = self.context.decode_queues.queue(&self.client_id()).charge(bytes, 1) {
+        if let Some(turn) = self.context.decode_queues.queue(&client_id).charge(bytes, 1) {
             // It fails only when the runtime ends.
             let _ = turn.await;
         }

@@ -17,7 +17,8 @@
 //! - Transports: `http` accepts connections and buffers requests, `connection` and `request` serve one HTTP connection,
 //!   and `adapter` connects the jsonrpsee library to the dispatcher. `channel` is FISCO's protocol, and `amop` routes
 //!   its messages between applications.
-//! - Access control: `client` and `token` authenticate a client, and `admission` authorises each call.
+//! - Access control: `client`, `bearer` and `token` authenticate a client by a certificate, a bearer token and the admin
+//!   token. `admission` authorises each call, and `audit` logs administrative calls and refused credentials.
 //! - Dispatch: `methods` is the table of methods, and `work` defines the kinds of handlers. `dispatch` and `batch` run
 //!   them, with `blocking` for expensive ones. `session` is a handler's context.
 //! - Handlers: `eth`, `fisco` and `administration`. `types` parses their parameters, and `result_buffer` and `error`
@@ -35,8 +36,10 @@ mod adapter;
 mod administration;
 mod admission;
 pub mod amop;
+pub mod audit;
 pub mod backend;
 mod batch;
+mod bearer;
 mod blocking;
 mod channel;
 mod client;

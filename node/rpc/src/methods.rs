@@ -40,7 +40,7 @@ impl Method {
             Scope::Node => session.admit(None),
             Scope::Path => session.admit(session.group_id().ok()),
             Scope::FirstParameter => session.admit(fisco::named_group(params)),
-            Scope::Administration => session.access.authorize_admin(self.name),
+            Scope::Administration => session.admit_administration(self.name, fisco::named_group(params)),
         }
     }
 }

@@ -87,6 +87,7 @@ pub(crate) struct Metrics {
     requests: Family<RequestLabels, Counter>,
     seconds: Family<MethodLabels, Histogram, fn() -> Histogram>,
     refused: Family<RefusalLabels, Counter>,
+    tokens_refused: Family<[(&'static str, &'static str); 1], Counter>,
     channel_faults: Family<[(&'static str, &'static str); 1], Counter>,
     /// The number of open connections on the port for FISCO's SDKs. `connections` includes them.
     pub(crate) channel_connections: Gauge<i64, AtomicI64>,
@@ -113,6 +114,7 @@ impl Metrics {
             requests: Family::default(),
             seconds: Family::new_with_constructor(histogram as fn() -> Histogram),
             refused: Family::default(),
+            tokens_refused: Family::default(),
             channel_faults: Family::default(),
             channel_connections: Gauge::default(),
             channel_filters: Gauge::default(),
@@ -133,6 +135,11 @@ impl Metrics {
             metrics.seconds.clone(),
         );
         registry.register("connections_refused", "Connections refused", metrics.refused.clone());
+        registry.register(
+            "tokens_refused",
+            "Requests whose bearer token was refused, by reason",
+            metrics.tokens_refused.clone(),
+        );
         registry.register("connections", "Open connections", metrics.connections.clone());
         registry.register(
             "receipts_waiting",
@@ -185,6 +192,11 @@ impl Metrics {
         self.seconds
             .get_or_create(&MethodLabels { method })
             .observe(took.as_secs_f64());
+    }
+
+    /// Counts a request whose bearer token was refused.
+    pub(crate) fn token_refused(&self, reason: &'static str) {
+        self.tokens_refused.get_or_create(&[("reason", reason)]).inc();
     }
 
     /// Counts a refused connection.

@@ -8,20 +8,24 @@ use http::{HeaderValue, Method, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::backend::GroupUnavailable;
+use crate::bearer::ValidToken;
+use crate::client::Access;
 use crate::connection::Connection;
 use crate::error::RpcError;
 use crate::eth::{MissedHeads, may_cache};
 use crate::http::error::refusal;
 use crate::http::path::Path;
 use crate::http::transport::{Transport, WebSocket};
+use crate::limits::permits::ClientId;
 use crate::session::Session;
 
-/// Validates the path, origin and method of an HTTP request, and attaches a `Session` to it. Returns the response to
-/// send if the request cannot be served.
+/// Validates the path, origin and method of an HTTP request, and attaches a `Session` to it. Returns the request with
+/// the identity to which its limits apply, or the response to send if it cannot be served.
 pub(crate) fn prepare(
     connection: &Connection,
     mut request: HttpRequest<HttpBody>,
-) -> Result<HttpRequest<HttpBody>, Box<HttpResponse>> {
+    token: Option<ValidToken>,
+) -> Result<(HttpRequest<HttpBody>, ClientId), Box<HttpResponse>> {
     let not_found = |error: &RpcError| Box::new(refusal(StatusCode::NOT_FOUND, error));
     let path = match Path::parse(request.uri().path()) {
         Some(Path::Default) => None,
@@ -69,8 +73,16 @@ pub(crate) fn prepare(
             .headers_mut()
             .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
-    // The client is identified by its certificate if it presented one.
-    let client_id = connection.client_id();
+    let (client_id, access) = match &token {
+        Some(ValidToken { bearer, .. }) => (
+            ClientId::Subject(Arc::clone(&bearer.issuer), Arc::clone(&bearer.subject)),
+            Access::Bearer(Arc::clone(bearer)),
+        ),
+        None => (
+            connection.client_id(),
+            connection.access.of(request.headers(), &connection.context.token),
+        ),
+    };
     connection
         .flow
         .unread
@@ -81,16 +93,18 @@ pub(crate) fn prepare(
         websocket: websocket.then(|| WebSocket {
             missed_heads: MissedHeads::new(connection.context.limits.follow_up),
             accepting: tokio::sync::Mutex::default(),
+            _token_watch: token.map(|token| connection.close_when_withdrawn(token)),
         }),
     };
     let session = Session {
         context: Arc::clone(&connection.context),
         connection: connection.number,
-        client_id,
-        access: connection.access.of(request.headers(), &connection.context.token),
+        client_id: client_id.clone(),
+        peer: Some(connection.peer),
+        access,
         flow: Arc::clone(&connection.flow),
         transport: Some(transport),
     };
     request.extensions_mut().insert(Arc::new(session));
-    Ok(request)
+    Ok((request, client_id))
 }

@@ -2,8 +2,10 @@
 //! (`Session`), and one request (`Call`).
 
 use std::hash::{BuildHasher as _, RandomState};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
+use althing_tokens::Authenticator;
 use althing_types::GroupId;
 use althing_types::rpc_code::{INTERNAL, NOT_FOUND, UNAVAILABLE};
 use serde::Serialize;
@@ -39,6 +41,8 @@ pub(crate) struct ListenerContext {
     pub(crate) origins: Origins,
     /// The bearer token that authorises administrators on a loopback port.
     pub(crate) token: AdminToken,
+    /// Checks the bearer tokens of applications and people.
+    pub(crate) tokens: Arc<Authenticator>,
     pub(crate) filters: FilterStore,
     /// The requests that are waiting for the receipts of pending transactions.
     pub(crate) receipt_waits: ReceiptWaits,
@@ -82,6 +86,8 @@ pub(crate) struct Session {
     pub(crate) connection: u64,
     /// The identity to which per-client limits are charged.
     pub(crate) client_id: ClientId,
+    /// The address from which the client has connected, for the audit log.
+    pub(crate) peer: Option<SocketAddr>,
     pub(crate) access: Access,
     /// The connection's back-pressure state, through which it can also be closed.
     pub(crate) flow: Arc<FlowControl>,

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
+use althing_rpc::audit;
 use parking_lot::Mutex;
 use tracing::callsite::Identifier;
 use tracing::{Event, Level, Subscriber};
@@ -15,16 +16,21 @@ use tracing_subscriber::layer::Context;
 const LINES_MAX: usize = 120;
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// A `tracing` layer that rate-limits each warning and error statement, and each info statement with a `peer` field.
-/// Debug output is not limited.
+/// A `tracing` layer that rate-limits each warning and error statement, each info statement with a `peer` field, and the
+/// refusals in the audit log. Debug output and the audit log's administrative calls are not limited.
 #[derive(Debug, Default)]
 pub(crate) struct LogLimit(Mutex<HashMap<Identifier, (Instant, usize)>>);
 
 impl<S: Subscriber> Layer<S> for LogLimit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let statement = event.metadata();
-        let is_about_peer = *statement.level() == Level::INFO && statement.fields().field("peer").is_some();
-        if *statement.level() > Level::WARN && !is_about_peer {
+        let is_limited = match statement.target() {
+            audit::CALLS => false,
+            audit::REFUSALS => true,
+            _ if *statement.level() == Level::INFO => statement.fields().field("peer").is_some(),
+            _ => *statement.level() <= Level::WARN,
+        };
+        if !is_limited {
             return true;
         }
         let mut statements = self.0.lock();
@@ -62,11 +68,14 @@ mod tests {
                 tracing::warn!("refused");
                 tracing::info!(peer, "connected");
                 tracing::info!("committed");
+                tracing::info!(target: audit::CALLS, peer, "administered");
+                tracing::info!(target: audit::REFUSALS, "forged");
             }
             tracing::warn!("halted");
         });
         let text = std::fs::read_to_string(file).unwrap();
-        let lines = ["refused", "connected", "committed", "halted"].map(|word| text.matches(word).count());
-        assert_eq!(lines, [LINES_MAX, LINES_MAX, 500, 1]);
+        let lines = ["refused", "connected", "committed", "administered", "forged", "halted"]
+            .map(|word| text.matches(word).count());
+        assert_eq!(lines, [LINES_MAX, LINES_MAX, 500, 500, LINES_MAX, 1]);
     }
 }

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use althing_rpc::audit;
 use althing_types::config::{LogConfig, LogFormat, LogLevel};
 use file_rotate::compression::Compression;
 use file_rotate::suffix::AppendCount;
@@ -64,7 +65,12 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
         LogLevel::Debug => "debug",
         LogLevel::Trace => "trace",
     };
-    let filter = EnvFilter::new(if config.enable { level } else { "off" });
+    // The audit log is written at every level.
+    let filter = if config.enable {
+        EnvFilter::new(format!("{level},{}=info,{}=info", audit::CALLS, audit::REFUSALS))
+    } else {
+        EnvFilter::new("off")
+    };
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_target(false)

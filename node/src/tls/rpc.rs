@@ -72,10 +72,8 @@ pub(crate) trait Port: std::fmt::Debug + Send + Sync {
         usual
     }
 
-    /// Reports a certificate that was refused in a handshake.
-    fn refused(&self, refusal: &Refusal) {
-        tracing::debug!("RPC client refused: {refusal}");
-    }
+    /// Reports a certificate that was refused in a handshake, in addition to the audit log.
+    fn refused(&self, _: &Refusal) {}
 }
 
 /// The TLS behaviour of the port for JSON-RPC over HTTP and WebSocket.
@@ -388,6 +386,7 @@ impl ClientCertVerifier for ClientVerifier {
         match self.policy.client(&chain, now.as_secs()) {
             Ok(_) => Ok(ClientCertVerified::assertion()),
             Err(refusal) => {
+                althing_rpc::audit::refused_certificate(refusal.reason.as_str(), &refusal.detail);
                 self.port.refused(&refusal);
                 Err(Error::InvalidCertificate(alert(refusal.reason)))
             }

@@ -15,7 +15,8 @@
 //! - History: `snapshot`, `checkpoint` and `available_range` (the old blocks that a node still has).
 //! - Configuration: `genesis` and `config`, which are built on `ini_file`. `backup`, `encryption` and `store` (external
 //!   databases) have the file names and status of those features.
-//! - The client interface: `call`, `query`, `events`, `status`, `halt` and `rpc_code`.
+//! - The client interface: `call`, `query`, `events`, `status`, `halt`, `rpc_code` and `tokens` (whose bearer tokens
+//!   a node accepts).
 //! - Traffic: `lane` (the two connections between peers) and `bucket` (rate limiting).
 //! - `text` makes untrusted text safe to show in errors, logs and terminals.
 //!
@@ -56,6 +57,7 @@ pub mod status;
 pub mod steps;
 pub mod store;
 pub mod text;
+pub mod tokens;
 pub mod transaction;
 
 pub use agency::{AgencyKey, AgencyKeyHash};

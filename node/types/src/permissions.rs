@@ -264,6 +264,11 @@ impl Grantees {
         })
     }
 
+    /// Returns whether the set lists the whole agency with this governance account. `Everybody` does not count as a match.
+    pub fn name_agency(&self, account: Address) -> bool {
+        self.0.contains(&Grantee::Agency(account))
+    }
+
     /// Encodes the grantees as the RLP list that is stored and hashed.
     pub fn to_bytes(&self) -> Vec<u8> {
         let entries = self.0.iter().map(|entry| crate::Bytes::from(entry.to_bytes()));

@@ -129,6 +129,7 @@ async fn work(
         leadership: leadership.clone(),
         retry_states: driver::RetryStates::default(),
         foreign: driver::ForeignNamespaces::default(),
+        cluster_issuer: driver::ClusterIssuerCache::default(),
     });
     let mut watches = cache::start(
         &client,

@@ -135,6 +135,10 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
         .nodes
         .get(object.name())
         .is_some_and(|node| node.spec.allow_eviction);
+    let tokens = manifests
+        .agencies
+        .get(object.name())
+        .and_then(|it| it.spec.tokens.clone());
     let consortium = manifests.consortiums.get(object.name());
     let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
     manifests
@@ -147,6 +151,10 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     // A drain must not depend on the rest of the manifest either.
     if let ObjectRef::Node(name) = object {
         manifests.nodes.get_mut(name)?.spec.allow_eviction = allows_eviction;
+    }
+    // Nor must the revocation of a token.
+    if let ObjectRef::Agency(name) = object {
+        manifests.agencies.get_mut(name)?.spec.tokens = tokens;
     }
     // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
     if let ObjectRef::Consortium(name) = object {

@@ -180,7 +180,15 @@ impl Outcomes {
         let enforced = revocations.get(&agency.consortium).cloned().unwrap_or_default();
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
         let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
-        let files = node_files(facts, own, (chain, &enforced.list), keys, &groups, &peers)?;
+        let files = node_files(
+            facts,
+            own,
+            (chain, &enforced.list),
+            keys,
+            &groups,
+            &peers,
+            agency.tokens.as_ref(),
+        )?;
         let encryption = ctx.manifests.nodes.get(name).and_then(|it| it.spec.encryption.as_ref());
         let backup = &own.spec.config.backup;
         let process = Process {

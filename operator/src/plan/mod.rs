@@ -39,8 +39,8 @@ pub use identity::{
     CertificateOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey, RequestOrder,
 };
 pub use observed::{
-    KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement, PodProblem,
-    PodProblemKind, ProcessState, Run, SavedKeys, SecretFaults,
+    ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement,
+    PodProblem, PodProblemKind, ProcessState, Run, SavedKeys, SecretFaults,
 };
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,

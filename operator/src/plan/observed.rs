@@ -22,6 +22,15 @@ use crate::status::{ObjectRef, ObjectStatus};
 /// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
 pub type SecretFaults = BTreeMap<(ObjectRef, GivenSecret), String>;
 
+/// A Kubernetes API server as the issuer of ServiceAccount tokens.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClusterIssuer {
+    /// The value of the claim `iss` in its tokens.
+    pub url: String,
+    /// Its public keys, as the text of a JSON Web Key Set.
+    pub keys: String,
+}
+
 /// The observed state of one namespace: its stored keys and files, its processes, and the reports of its nodes.
 /// Planning compares it with the manifests.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -65,6 +74,9 @@ pub struct Observed {
     pub secret_faults: SecretFaults,
     /// For each Node and the ServiceAccount that it names or inherits but cannot use, a message with the cause and the remedy.
     pub account_faults: BTreeMap<(NodeName, GivenAccount), String>,
+    /// The issuer of the cluster's ServiceAccount tokens, or why it cannot be read. It is `None` outside a cluster, and if no
+    /// Agency lists ServiceAccounts.
+    pub cluster_issuer: Option<Result<ClusterIssuer, String>>,
     /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The process of each node that has been started, including processes that have since stopped.

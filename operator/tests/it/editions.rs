@@ -200,7 +200,16 @@ fn node_folder_and_config_ini_use_edition_file_names() {
         let node = round.node.unwrap();
         let chain = round.chain.unwrap();
         let own = node.own.clone().unwrap();
-        let made = node_files(&node, &own, (&chain, &Default::default()), Default::default(), &[], &[]).unwrap();
+        let made = node_files(
+            &node,
+            &own,
+            (&chain, &Default::default()),
+            Default::default(),
+            &[],
+            &[],
+            None,
+        )
+        .unwrap();
         let mut paths: Vec<_> = made.files.iter().map(|file| file.at.path.as_str()).collect();
         // Those for clients are the subject of clients.rs.
         paths.retain(|path| path.starts_with("conf/") && !path.contains("channel.") && !path.contains("origin_cert/"));

@@ -8,6 +8,7 @@
 //	lookup stay           stays until it is told to end
 //	lookup mutate NAME    prints a certificate for NAME, and serves an admission webhook on port 8443
 //	lookup post URL CA JSON   prints the answer of a server under the authority CA (PEM in base64), or why there is none
+//	lookup post URL CA JSON FILE   the same, with the content of FILE as a bearer token
 //
 // Each prints one line; what ends well ends with 0, else with 1.
 package main
@@ -69,7 +70,13 @@ func do(args []string) error {
 	case len(args) == 2 && args[0] == "mutate":
 		return mutate(args[1])
 	case len(args) == 4 && args[0] == "post":
-		return post(args[1], args[2], args[3])
+		return post(args[1], args[2], args[3], "")
+	case len(args) == 5 && args[0] == "post":
+		token, err := os.ReadFile(args[4])
+		if err != nil {
+			return err
+		}
+		return post(args[1], args[2], args[3], string(token))
 	default:
 		return fmt.Errorf("%q: accepted are write FILE, read FILE, name NAME, serve PORT, stay, mutate NAME, post URL CA JSON", args)
 	}
@@ -125,7 +132,7 @@ func name(wanted string) error {
 	}
 }
 
-func post(url, authority, body string) error {
+func post(url, authority, body, token string) error {
 	text, err := base64.StdEncoding.DecodeString(authority)
 	if err != nil {
 		return err
@@ -134,7 +141,15 @@ func post(url, authority, body string) error {
 	roots.AppendCertsFromPEM(text)
 	dialer := net.Dialer{Timeout: 2 * time.Second}
 	transport := http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}}
-	answer, err := (&http.Client{Transport: &transport, Timeout: patience}).Post(url, "application/json", strings.NewReader(body))
+	request, err := http.NewRequest(http.MethodPost, url, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	answer, err := (&http.Client{Transport: &transport, Timeout: patience}).Do(request)
 	if err != nil {
 		fmt.Println(err)
 		return nil

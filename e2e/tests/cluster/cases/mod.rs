@@ -48,6 +48,7 @@ mod seed_000;
 mod sovereign;
 mod stores;
 mod tenants;
+mod tokens;
 mod turns;
 mod upgrades;
 mod verification;
@@ -178,6 +179,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(placement::node_runs_with_the_ids_that_openshift_assigns),
         case!(placement::sealers_wait_for_a_machine_and_work_with_narrow_egress),
         case!(platform::node_runs_when_policies_demand_labels),
+        case!(tokens::pod_reads_with_its_projected_token),
         case!(workload_identity::node_backs_up_with_a_role_and_its_projected_token),
         case!(tenants::foreign_objects_are_refused_until_they_consent),
         case!(tenants::guarded_fields_need_a_second_right),

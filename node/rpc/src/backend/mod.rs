@@ -132,11 +132,14 @@ pub enum GroupUnavailable {
     /// The client does not have the group's read permission.
     #[error("permission read of group {0} does not admit this client; {HOW_TO_READ}")]
     NotPermitted(GroupId),
+    /// The client's bearer token is for other groups.
+    #[error("the token is not for group {0}; request one that is")]
+    NotInToken(GroupId),
 }
 
 /// The advice in the error message for a client that lacks the read permission.
-pub(crate) const HOW_TO_READ: &str = "show a client certificate that it names, or on a plain loopback port the node's admin token \
-    (`Authorization: Bearer TOKEN`); a vote of the committee can add an agency or a certificate";
+pub(crate) const HOW_TO_READ: &str = "send a token of an agency that it names to that agency's node (`althing token create`), or show a \
+    client certificate that it names; a vote of the committee can add an agency or a certificate";
 
 /// The RPC server's interface to the node as a whole: its groups, peers and status.
 pub trait NodeBackend: Send + Sync {

@@ -117,7 +117,11 @@ impl Filters {
             Err(why @ (GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_))) => {
                 return Err((code::GROUP_MISSING, why.to_string()));
             }
-            Err(why @ (GroupUnavailable::NotOnAllowlist(_) | GroupUnavailable::NotPermitted(_))) => {
+            Err(
+                why @ (GroupUnavailable::NotOnAllowlist(_)
+                | GroupUnavailable::NotPermitted(_)
+                | GroupUnavailable::NotInToken(_)),
+            ) => {
                 return Err((code::NOT_PERMITTED, why.to_string()));
             }
         }

@@ -102,6 +102,7 @@ impl ChannelListener {
         let session = Session {
             connection: number,
             client_id,
+            peer: stream.get_ref().0.peer_addr().ok(),
             access: Access::Authenticated(client),
             flow,
             transport: None,

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use althing_tokens::Authenticator;
 use althing_types::rpc_code::UNAVAILABLE;
 use http::{HeaderValue, Method, StatusCode};
 use jsonrpsee::core::middleware::RpcServiceBuilder;
@@ -17,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use tower_http::cors::{AllowOrigin, Any, CorsLayer};
+use tower_http::cors::{AllowHeaders, AllowOrigin, Any, CorsLayer};
 
 use crate::adapter::Dispatch;
 use crate::backend::NodeBackend;
@@ -49,6 +50,8 @@ pub struct ServeConfig {
     pub channel: Option<ChannelConfig>,
     /// The bearer token that authorises administrators if the listener is on loopback without TLS.
     pub token: AdminToken,
+    /// Checks the bearer tokens of applications and people.
+    pub tokens: Arc<Authenticator>,
     /// The web origins from which browsers may call.
     pub origins: Origins,
     pub limits: Limits,
@@ -149,6 +152,7 @@ pub async fn serve(
         client_hasher: std::hash::RandomState::new(),
         metrics,
         token: config.token,
+        tokens: config.tokens,
         origins: config.origins,
         limits,
     });
@@ -205,7 +209,8 @@ fn cors(origins: &Origins) -> Result<CorsLayer, ServeError> {
     Ok(CorsLayer::new()
         .allow_origin(origins)
         .allow_methods([Method::POST, Method::GET])
-        .allow_headers(Any)
+        // A wildcard would not cover the header `Authorization`.
+        .allow_headers(AllowHeaders::mirror_request())
         .max_age(Duration::from_secs(3600)))
 }
 
@@ -290,6 +295,7 @@ impl Acceptor {
             flow: Arc::default(),
             permit: Arc::new(permit),
             client_id,
+            peer,
         };
         let tls = self.tls.clone();
         let cors = self.cors.clone();
@@ -297,7 +303,7 @@ impl Acceptor {
         self.tasks.spawn(async move {
             match tls {
                 None => connection.serve(stream, cors).await,
-                Some(tls) => connection.handshake(tls, &clients, stream, cors, peer).await,
+                Some(tls) => connection.handshake(tls, &clients, stream, cors).await,
             }
         });
     }

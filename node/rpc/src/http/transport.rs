@@ -1,6 +1,7 @@
 //! The part of a session that only HTTP and WebSocket have.
 
 use althing_types::GroupId;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::eth::MissedHeads;
 
@@ -21,4 +22,6 @@ pub(crate) struct WebSocket {
     /// A lock that is held while a subscription is accepted. jsonrpsee sends the id before registering it, so an
     /// immediate `eth_unsubscribe` must wait for this lock to find it.
     pub(crate) accepting: tokio::sync::Mutex<()>,
+    /// The task that closes the connection when its bearer token is no longer valid.
+    pub(crate) _token_watch: Option<AbortOnDropHandle<()>>,
 }

@@ -18,6 +18,8 @@ pub(crate) enum ClientId {
     Address(IpAddr),
     /// The key of a client's agency, and the name in the client's certificate.
     Certificate(AgencyKeyHash, String),
+    /// The issuer and the subject of a client's bearer token.
+    Subject(Arc<str>, Arc<str>),
 }
 
 impl ClientId {

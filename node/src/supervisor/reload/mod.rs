@@ -1,4 +1,4 @@
-//! Reloads certificates, access lists, peers and groups without a restart, and reopens groups after temporary faults.
+//! Reloads certificates, access lists, the token policy, peers and groups without a restart, and reopens groups after temporary faults.
 //!
 //! The files are polled every second. An invalid change has no effect and is logged once. The peer network and the two
 //! client ports are updated independently, so a fault in one does not hold back the others.
@@ -24,6 +24,7 @@ use std::time::Duration;
 
 use althing_network::NetworkHandle;
 use althing_rpc::ServerHandle;
+use althing_tokens::Authenticator;
 use althing_types::config::NodeConfig;
 use althing_types::store::StoreState;
 use prometheus_client::metrics::gauge::Gauge;
@@ -51,6 +52,7 @@ pub(crate) struct ReloadContext {
     pub(crate) rpc: Arc<ServerHandle>,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
     pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
+    pub(crate) tokens: Arc<Authenticator>,
 }
 
 /// Polls the node's files, disk space and external databases, and applies what has changed.
@@ -175,6 +177,10 @@ impl Watcher {
         let listeners = to.rpc_tls.iter().chain(&to.channel_tls);
         let faults = listeners.flat_map(|tls| tls.reload(&self.files, &config, network.is_ok()));
         let mut faults: Vec<_> = faults.map(|fault| one_line(&fault.into())).collect();
+        match self.files.token_policy(&config) {
+            Ok(policy) => to.tokens.set_policy(policy, &to.supervisor.runtime),
+            Err(fault) => faults.push(one_line(&fault.into())),
+        }
         let clients = to.rpc.recheck_clients();
         let network = network?;
         let closed: Vec<String> = network.closed.iter().map(althing_types::NodeId::short).collect();

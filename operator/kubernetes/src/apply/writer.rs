@@ -500,6 +500,16 @@ impl Writer {
         })
     }
 
+    /// Fetches a JSON document that is no object of the cluster, and charges the request to `namespace`.
+    pub async fn document(&self, namespace: &str, path: &'static str) -> Result<Value, WriteError> {
+        let what = format!("read {path}");
+        let failed = |error| WriteError::of(&what, &error);
+        let request = http::Request::get(path).body(vec![]);
+        let request = request.map_err(|error| failed(kube::Error::HttpError(error)))?;
+        let response = self.send(namespace, &what, &Value::Null, self.client.request(request));
+        response.await?.map_err(failed)
+    }
+
     /// Lists the ResourceQuotas of a namespace.
     pub async fn quotas(&self, namespace: &str) -> Result<Vec<ResourceQuota>, WriteError> {
         let what = "list ResourceQuotas";

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 
 use super::admission::DryRuns;
 use super::backoff::Backoff;
+use super::cluster_issuer::ClusterIssuerCache;
 use crate::apply::Writer;
 use crate::cache::ObjectCache;
 use crate::diff::{Admitted, IncompleteNode};
@@ -35,6 +36,8 @@ pub struct Context {
     pub reports: ReportCache,
     /// The TLS credentials for requests to nodes.
     pub clients: TlsConfigCache,
+    /// The issuer and the keys of the cluster's ServiceAccount tokens.
+    pub cluster_issuer: ClusterIssuerCache,
     pub events: Events,
     pub metrics: Metrics,
     /// The operator's startup settings.

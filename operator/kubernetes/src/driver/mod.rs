@@ -16,6 +16,7 @@ mod backoff_key;
 mod backup_pods;
 mod bundles;
 mod claim;
+mod cluster_issuer;
 mod context;
 mod endpoints;
 mod failures;
@@ -43,6 +44,7 @@ mod writes;
 mod written;
 
 pub use backoff::Backoff;
+pub use cluster_issuer::ClusterIssuerCache;
 pub use context::{Context, ForeignNamespaces, RetryStates};
 pub use polling::poll_nodes;
 pub use reconcile::reconcile;

@@ -185,6 +185,7 @@ mod tests {
             },
             retry_states: Default::default(),
             foreign: Default::default(),
+            cluster_issuer: Default::default(),
         };
         let mut reconciliation = Reconciliation {
             context: &context,

@@ -15,7 +15,7 @@ use super::polling::poll_rate;
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
 use super::written::WrittenChildren;
-use super::{endpoints, growth, history, key_backups, pods, statuses, stores, votes};
+use super::{cluster_issuer, endpoints, growth, history, key_backups, pods, statuses, stores, votes};
 use crate::apply::WriteError;
 use crate::diff::IncompleteNode;
 use crate::metrics::Failure;
@@ -225,6 +225,9 @@ impl Reconciliation<'_> {
         }
         if snapshot.state.locations.values().any(|location| location.is_provided) {
             next = next.min(REQUEUE_PAIR);
+        }
+        if snapshot.state.observed.cluster_issuer.is_some() {
+            next = next.min(cluster_issuer::REFRESH);
         }
         if !plan.disruptions.is_empty() || poll_rate != PollRate::Idle || !self.dry_runs.is_empty() {
             next = next.min(REQUEUE_BLOCKED);

@@ -8,7 +8,7 @@ use super::node::NodeContext;
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
-/// Builds the ConfigMap with a node's `config.ini`, `nodes.json` and `node.nodeid`. For each group it also holds
+/// Builds the ConfigMap with a node's `config.ini`, `nodes.json`, `tokens.json` and `node.nodeid`. For each group it also holds
 /// `group.N.genesis`, `group.N.ini` and, if they exist, `group.N.checkpoint` and `group.N.recovery`.
 pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     let mut texts = node.texts.clone();

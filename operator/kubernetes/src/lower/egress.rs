@@ -36,7 +36,7 @@ const POSTGRESQL_PORT: u16 = 5432;
 const MONGODB_PORT: u16 = 27017;
 
 /// Returns the ports that a node connects to outside its namespace: those of its external database,
-/// Vault and its external peers.
+/// Vault, its external peers, and the providers from which it fetches the keys of tokens.
 pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
     let lowering = node.lowering;
     let name = &node.process.node;
@@ -60,7 +60,10 @@ pub(super) fn ports_of(node: &NodeContext<'_>) -> BTreeSet<u16> {
         Some(_) => &[POSTGRESQL_PORT, MONGODB_PORT],
     };
     let vault = super::vault::ports(node.process);
-    peers.chain(store.iter().copied()).chain(vault).collect()
+    let agency = lowering.manifests.agencies.get(&node.process.agency);
+    let issuers = agency.iter().flat_map(|it| &it.spec.tokens).flat_map(|it| &it.issuers);
+    let issuers = issuers.filter(|it| it.keys.is_none()).map(|it| endpoint_port(&it.url));
+    peers.chain(store.iter().copied()).chain(vault).chain(issuers).collect()
 }
 
 /// Builds the egress rules for a pod that connects to `ports` outside its namespace, and to the target of `backup`.

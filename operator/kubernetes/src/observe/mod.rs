@@ -34,7 +34,7 @@ use crate::child::ChildKind;
 use crate::lower::leaf;
 use crate::names;
 
-/// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`,
+/// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`, `cluster_issuer`,
 /// `agents`, `canary_period` and `genesis_budget`.
 pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
@@ -58,6 +58,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         // The driver fills this in after reading the Secrets' labels.
         secret_faults: BTreeMap::new(),
         account_faults: BTreeMap::new(),
+        cluster_issuer: None,
         // The driver fills this in from the agents' responses.
         agents: BTreeMap::new(),
         processes: pods.processes(),

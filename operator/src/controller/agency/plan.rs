@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
+use althing_types::tokens::TokenPolicy;
 use althing_types::{Address, NodeId};
 
-use super::clients;
 use super::external::{ExternalForm, external, in_force};
-use super::{AgencyForm, ValidatedAgency};
+use super::{AgencyForm, ValidatedAgency, clients, tokens};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::consortium::ChainFacts;
 use crate::controller::key::{self, KeyEvidence};
@@ -45,6 +45,8 @@ pub struct AgencyFacts {
     /// The certificate of the separate authority for RPC clients. Only local agencies of the SM (Chinese cryptography)
     /// edition have one ([`crate::clients`]).
     pub client_authority: Option<Certificate>,
+    /// The bearer tokens that a local agency's nodes accept. `None` for an external agency.
+    pub tokens: Option<TokenPolicy>,
     /// The governance account's signature over an external agency's key, as the agency states it. `None` for a local
     /// agency.
     pub governance_proof: Option<String>,
@@ -100,6 +102,7 @@ pub fn plan(
                 let leaf = key.and_then(|key| clients::leaf(ctx, agency, &issuer, (subject, role, key), orders));
                 leaf.err()
             });
+            let (tokens, token_fault) = tokens::policy(ctx, &agency.name, keys.governance_account, keys.admin.ok());
             Ok(AgencyFacts {
                 name: agency.name.clone(),
                 consortium: agency.consortium.clone(),
@@ -107,11 +110,17 @@ pub fn plan(
                 governance_account: keys.governance_account,
                 is_own: true,
                 client_authority,
+                tokens: Some(tokens),
                 governance_proof: None,
                 attestation: None,
                 genesis: vec![],
                 requests: vec![],
-                held: keyless.into_iter().chain(held.into_iter().flatten()).next().or(waits),
+                held: keyless
+                    .into_iter()
+                    .chain(held.into_iter().flatten())
+                    .next()
+                    .or(waits)
+                    .or(token_fault),
             })
         }
         AgencyForm::External {

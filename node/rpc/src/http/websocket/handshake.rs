@@ -2,11 +2,17 @@
 
 use parking_lot::Mutex;
 
+use crate::limits::permits::ClientId;
+
 /// Tracks whether the HTTP server has read past the headers of the current request. Such bytes would reach the
 /// WebSocket decoder unchecked, so an upgrade is safe only if there are none. A client must not send any (RFC 6455,
 /// 4.1).
 #[derive(Debug, Default)]
-pub(crate) struct Handshake(Mutex<Position>);
+pub(crate) struct Handshake {
+    position: Mutex<Position>,
+    /// The client that has asked for the upgrade. With a token, it is not the client of the connection.
+    client: Mutex<Option<ClientId>>,
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Position {
@@ -20,7 +26,7 @@ enum Position {
 
 impl Handshake {
     pub(super) fn record_read(&self, bytes: &[u8]) {
-        let mut position = self.0.lock();
+        let mut position = self.position.lock();
         for byte in bytes {
             *position = match (*position, byte) {
                 (Position::BeyondHead | Position::Upgraded, _) => return,
@@ -33,7 +39,7 @@ impl Handshake {
     }
 
     pub(super) fn record_write(&self) {
-        let mut position = self.0.lock();
+        let mut position = self.position.lock();
         if *position != Position::Upgraded {
             // A part of the next head may be read already: its end must never be missed.
             *position = Position::AfterLine;
@@ -43,7 +49,7 @@ impl Handshake {
     /// Switches the connection to WebSocket frames. Returns false, and changes nothing, unless reading stopped exactly
     /// at the end of the request's headers.
     pub(crate) fn upgrade(&self) -> bool {
-        let mut position = self.0.lock();
+        let mut position = self.position.lock();
         let is_at_end = *position == Position::AfterHead;
         if is_at_end {
             *position = Position::Upgraded;
@@ -51,8 +57,17 @@ impl Handshake {
         is_at_end
     }
 
+    /// Names the client to which the messages after the upgrade are charged. Call it before [`Self::upgrade`].
+    pub(crate) fn set_client(&self, client_id: ClientId) {
+        *self.client.lock() = Some(client_id);
+    }
+
+    pub(super) fn take_client(&self) -> Option<ClientId> {
+        self.client.lock().take()
+    }
+
     pub(super) fn is_upgraded(&self) -> bool {
-        *self.0.lock() == Position::Upgraded
+        *self.position.lock() == Position::Upgraded
     }
 }
 

@@ -118,6 +118,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
                 .record_read(buffer.filled().get(before..).unwrap_or_default());
             return Poll::Ready(Ok(()));
         }
+        if let Some(client_id) = this.flow.handshake.take_client() {
+            this.queue = this.context.decode_queues.queue(&client_id);
+            this.client_id = client_id;
+        }
         if this.has_failed {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }

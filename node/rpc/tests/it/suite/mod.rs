@@ -16,6 +16,7 @@ mod scan;
 pub(crate) mod server;
 mod shares;
 mod specification;
+mod tokens;
 pub(crate) mod transactions;
 mod transport;
 mod verifier;

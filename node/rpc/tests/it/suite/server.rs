@@ -48,6 +48,7 @@ pub(crate) fn config(limits: Limits) -> ServeConfig {
         tls: None,
         channel: None,
         token: AdminToken::generate(),
+        tokens: Arc::default(),
         origins: Origins::Any,
         limits,
     }

@@ -1,0 +1,303 @@
+//! The command `token`, which issues and revokes an agency's own bearer tokens (docs/tokens.md).
+//!
+//! Issuing a token only signs it, and stores nothing. Revoking one edits the Agency's manifest, so that the revocation
+//! reaches all nodes, survives their restarts, and is not undone by GitOps.
+
+use std::collections::BTreeSet;
+
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::AgencyName;
+use althing_tokens::AgencyToken;
+use althing_types::GroupId;
+use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
+use anyhow::{Context, bail, ensure};
+use clap::{Args, Subcommand, ValueEnum};
+use jiff::tz::TimeZone;
+use jiff::{Span, SpanRelativeTo, Timestamp};
+use serde_json::json;
+
+use crate::backend::Backend;
+use crate::founding::Common;
+use crate::founding::folder::Folder;
+use crate::status::Platform;
+use crate::terminal::output::{self, Format};
+
+/// The longest lifetime of a token, in days. It bounds how long an entry must stay in the list of revoked tokens.
+const DAYS_MAX: i64 = 366;
+
+// A doc comment here would replace the description of the command in its help.
+#[derive(Debug, Subcommand)]
+pub enum Command<N: Args, F: Args> {
+    /// Print a new token, which the nodes of one agency accept until it expires
+    Create {
+        #[command(flatten)]
+        args: CreateArgs,
+        #[command(flatten)]
+        options: N,
+    },
+    /// Add a token to the revoked ones in your Agency's manifest, and apply it
+    Revoke {
+        #[command(flatten)]
+        args: RevokeArgs,
+        #[command(flatten)]
+        common: Common<F>,
+    },
+}
+
+/// The arguments of `token create`.
+#[derive(Debug, Args)]
+pub struct CreateArgs {
+    /// Who gets the token, such as explorer; limits and the audit log use this name
+    #[arg(value_name = "SUBJECT", value_parser = subject)]
+    subject: String,
+    /// The agency whose nodes accept the token [default: the only one here]
+    #[arg(long = "as", value_name = "AGENCY")]
+    agency: Option<String>,
+    /// What the token permits
+    #[arg(long, value_enum, default_value_t = RoleArg::Read)]
+    role: RoleArg,
+    /// Limit the token to this group, by name or number; may be given several times [default: all that the agency may read]
+    #[arg(long = "group", value_name = "GROUP")]
+    groups: Vec<String>,
+    /// The token's lifetime, such as 90m, 12h or 30d; at most 366d
+    #[arg(long, value_name = "DURATION", default_value = "30d")]
+    expires_in: Span,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum RoleArg {
+    /// Queries and subscriptions
+    Read,
+    /// Transactions too
+    Send,
+}
+
+/// The arguments of `token revoke`.
+#[derive(Debug, Args)]
+pub struct RevokeArgs {
+    /// id/ID for one token, as token create has printed it, or subject/NAME for all tokens of a subject
+    #[arg(value_name = "TOKENS")]
+    revocation: Revocation,
+    /// The agency whose nodes accept the token [default: the only one here]
+    #[arg(long = "as", value_name = "AGENCY")]
+    agency: Option<String>,
+}
+
+fn subject(text: &str) -> Result<String, String> {
+    let accepted = || format!("accepted: 1 to {NAME_BYTES_MAX} bytes of printable text");
+    is_name(text).then(|| text.to_owned()).ok_or_else(accepted)
+}
+
+/// Runs `token create`. The token is the only line on standard output, so that a shell can capture it.
+///
+/// # Errors
+///
+/// Fails if the agency or a group is unknown, the lifetime is out of range, or the agency's key cannot be read.
+pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) -> anyhow::Result<bool> {
+    let manifests = backend.applied().await?;
+    let content = content(&manifests, args, Timestamp::now(), getrandom::u64()?)?;
+    let agency = &content.agency;
+    let token = content.sign(&backend.admin_key(&AgencyName::new(agency)?).await?.to_pem())?;
+    let id = Revocation::Id(content.id());
+    if format == Format::Json {
+        let report =
+            json!({"token": token, "id": id, "agency": agency, "expires": content.expires, "rights": content.rights});
+        return output::json(&report).map(|()| true);
+    }
+    output::line_to_stderr(&format!(
+        "The nodes of {agency} accept this token until {}. It is not stored anywhere. To revoke it, give token revoke {id}",
+        content.expires.strftime("%Y-%m-%d %H:%M UTC")
+    ));
+    output::text(&format!("{token}\n")).map(|()| true)
+}
+
+/// Checks the arguments of `token create` against the manifests, and returns the token to sign.
+fn content(
+    manifests: &NamespaceManifests,
+    args: &CreateArgs,
+    now: Timestamp,
+    nonce: u64,
+) -> anyhow::Result<AgencyToken> {
+    let agency = own_agency(manifests, args.agency.as_deref())?;
+    ensure!(
+        !revoked(manifests, &agency).contains(&Revocation::Subject(args.subject.clone()).to_string()),
+        "the subject {} is revoked; choose another, or remove it from spec.tokens.revoked of Agency {agency}",
+        args.subject
+    );
+    let lifetime = args.expires_in.to_duration(SpanRelativeTo::days_are_24_hours()).ok();
+    let lifetime = lifetime.filter(|it| (1..=DAYS_MAX * 86_400).contains(&it.as_secs()));
+    let lifetime =
+        lifetime.with_context(|| format!("--expires-in: accepted are 1s to {DAYS_MAX}d, in units of up to weeks"))?;
+    let groups = args.groups.iter().map(|group| group_id(manifests, group));
+    let groups = groups.collect::<anyhow::Result<BTreeSet<GroupId>>>()?;
+    Ok(AgencyToken {
+        agency,
+        subject: args.subject.clone(),
+        rights: Rights {
+            role: match args.role {
+                RoleArg::Read => Role::Read,
+                RoleArg::Send => Role::Send,
+            },
+            groups: Some(groups).filter(|groups| !groups.is_empty()),
+        },
+        expires: Timestamp::from_second(now.as_second() + lifetime.as_secs())?,
+        nonce,
+    })
+}
+
+/// Runs `token revoke`.
+///
+/// # Errors
+///
+/// Fails if the folder lacks the Agency, or cannot be written or applied.
+pub async fn revoke<F: Args>(
+    backend: &dyn Backend,
+    args: &RevokeArgs,
+    common: &Common<F>,
+    format: Format,
+) -> anyhow::Result<bool> {
+    let before = Folder::load(&common.dir, backend.applied().await?.namespace)?;
+    let manifests = before.manifests()?;
+    ensure!(
+        !manifests.agencies.is_empty(),
+        "{} has no Agency; give --dir the folder that has your manifests",
+        common.dir.display()
+    );
+    let agency = own_agency(&manifests, args.agency.as_deref())?;
+    let list = with_revocation(revoked(&manifests, &agency), &args.revocation, Timestamp::now());
+    let mut folder = before.clone();
+    folder.set(("Agency", &agency), &["spec", "tokens", "revoked"], json!(list))?;
+    folder.manifests().context("nothing was changed")?;
+    let written = folder.save(&before, &common.dir)?;
+    if !common.no_apply {
+        backend
+            .apply(&common.dir, &[folder.get("Agency", &agency)?], false)
+            .await?;
+    }
+    let revocation = &args.revocation;
+    if format == Format::Json {
+        return output::json(&json!({"revoked": revocation, "written": written, "applied": !common.no_apply}))
+            .map(|()| true);
+    }
+    let when = match backend.platform() {
+        _ if common.no_apply => "once that is applied",
+        Platform::Machine => "within a few seconds",
+        Platform::Cluster => "within two minutes",
+    };
+    let written: String = written
+        .iter()
+        .map(|file| format!("Written, for Git: {}\n", file.display()))
+        .collect();
+    output::text(&format!("{written}The nodes of {agency} refuse {revocation} {when}.\n")).map(|()| true)
+}
+
+/// Returns the list of revoked tokens with `new` in it, and without the agency's own tokens that expired before yesterday.
+fn with_revocation(list: &[String], new: &Revocation, now: Timestamp) -> Vec<String> {
+    // The day of margin covers nodes whose clocks are late.
+    let yesterday = now.to_zoned(TimeZone::UTC).date().yesterday().ok();
+    let is_needed = |entry: &&String| match entry.parse() {
+        Ok(Revocation::Id(id)) => AgencyToken::last_day(&id).is_none_or(|day| Some(day) >= yesterday),
+        _ => true,
+    };
+    let mut list: Vec<String> = list.iter().filter(is_needed).cloned().collect();
+    if !list.contains(&new.to_string()) {
+        list.push(new.to_string());
+    }
+    list
+}
+
+fn revoked<'a>(manifests: &'a NamespaceManifests, agency: &str) -> &'a [String] {
+    let tokens = manifests.agencies.get(agency).and_then(|it| it.spec.tokens.as_ref());
+    tokens.map_or(&[], |tokens| &tokens.revoked)
+}
+
+/// Returns the local agency that `--as` names, or the only one.
+fn own_agency(manifests: &NamespaceManifests, wanted: Option<&str>) -> anyhow::Result<String> {
+    let own = manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none());
+    let own: Vec<&str> = own.map(|(name, _)| name.as_str()).collect();
+    match (wanted, own.as_slice()) {
+        (_, []) => bail!(
+            "namespace {} has no agency of yours, or its folder of manifests has moved",
+            manifests.namespace
+        ),
+        (None, [only]) => Ok((*only).to_owned()),
+        (Some(wanted), _) if own.contains(&wanted) => Ok(wanted.to_owned()),
+        _ => bail!("give --as with one of your agencies: {}", own.join(", ")),
+    }
+}
+
+/// Returns the id of the group with this name or number.
+fn group_id(manifests: &NamespaceManifests, wanted: &str) -> anyhow::Result<GroupId> {
+    let mut groups = manifests.groups.iter();
+    let found = groups.find(|(name, group)| name.as_str() == wanted || group.spec.group_id.to_string() == wanted);
+    let names: Vec<&str> = manifests.groups.keys().map(|name| name.as_str()).collect();
+    let (_, group) = found.with_context(|| format!("--group: found {wanted:?}; accepted: {}", names.join(", ")))?;
+    Ok(GroupId::try_from(u32::try_from(group.spec.group_id)?)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_crds::examples;
+    use althing_operator::name::{GroupName, Namespace};
+    use clap::Parser;
+
+    use super::*;
+
+    const NOW: Timestamp = Timestamp::constant(1_798_761_600, 0);
+
+    fn created(line: &str) -> Result<AgencyToken, String> {
+        #[derive(Parser)]
+        struct Line {
+            #[command(flatten)]
+            args: CreateArgs,
+        }
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        let mut own = examples::agency();
+        own.spec.tokens.get_or_insert_default().revoked = vec!["subject/thief".to_owned()];
+        manifests.agencies.insert(AgencyName::new("a").unwrap(), own);
+        manifests
+            .agencies
+            .insert(AgencyName::new("b").unwrap(), examples::external_agency());
+        let mut group = examples::group();
+        group.spec.group_id = 7;
+        manifests.groups.insert(GroupName::new("main").unwrap(), group);
+        let line = Line::try_parse_from(["create"].into_iter().chain(line.split(' '))).unwrap();
+        content(&manifests, &line.args, NOW, 1).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn token_reads_all_groups_for_thirty_days_by_default() {
+        let token = created("explorer").unwrap();
+        assert_eq!(json!(token.rights), json!({"role": "read"}));
+        assert_eq!(token.id(), "2027-01-31-0000000000000001");
+        let token = created("shop --role send --group main --group 7").unwrap();
+        assert_eq!(json!(token.rights), json!({"role": "send", "groups": [7]}));
+    }
+
+    #[test]
+    fn token_that_no_node_would_accept_is_refused() {
+        for (line, why) in [
+            ("shop --as b", "one of your agencies: a"),
+            ("shop --group 1", "accepted: main"),
+            ("shop --expires-in 367d", "1s to 366d"),
+            ("shop --expires-in 0s", "1s to 366d"),
+            ("thief", "is revoked"),
+        ] {
+            let refusal = created(line).unwrap_err();
+            assert!(refusal.contains(why), "{line}: {refusal}");
+        }
+    }
+
+    #[test]
+    fn revoking_drops_only_own_tokens_that_have_expired() {
+        let list = [
+            "id/2026-12-30-0000000000000001",
+            "id/2026-12-31-0000000000000001",
+            "id/2020-01-01-7",
+            "subject/a",
+        ];
+        let list = list.map(str::to_owned);
+        let again = with_revocation(&list, &Revocation::Subject("a".to_owned()), NOW);
+        assert_eq!(again, list[1..]);
+    }
+}
