@@ -46,7 +46,11 @@ pub(crate) async fn answer(
         }
         Err(refusal) => MethodResponse::error(request.id, refusal),
     };
-    session.flow.unread.add(response.as_json().get().len());
+    // jsonrpsee has already sent the response to `eth_subscribe`. Counted now, it would seem to stay unread, and the
+    // connection of a subscriber to an idle group would be aborted.
+    if !response.is_subscription() {
+        session.flow.unread.add(response.as_json().get().len());
+    }
     response
 }
 

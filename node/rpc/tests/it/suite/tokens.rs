@@ -206,6 +206,7 @@ async fn web_page_may_send_the_authorization_header() {
 async fn websocket_is_closed_when_its_token_is_revoked_or_expires() {
     let (server, tokens) = start(Limits::default()).await;
     let mut revoked = open(&server, &token("thief", Role::Read, HOUR)).await;
+    // This connection is idle for longer than `unread_timeout`, which must not end it.
     let mut expiring = open(&server, &token("explorer", Role::Read, SignedDuration::from_secs(10))).await;
     for socket in [&mut revoked, &mut expiring] {
         assert!(socket.ask("eth_subscribe", json!(["newHeads"])).await["result"].is_string());
