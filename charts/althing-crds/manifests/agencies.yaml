@@ -330,6 +330,152 @@ spec:
                     nullable: true
                     type: array
                 type: object
+              tokens:
+                description: |-
+                  The bearer tokens that the agency's nodes accept on JSON-RPC, besides those from `althing token create`. A change
+                  needs no restart.
+                nullable: true
+                properties:
+                  issuers:
+                    description: The OpenID Connect providers whose tokens the nodes accept.
+                    items:
+                      description: A provider of JSON Web Tokens.
+                      properties:
+                        audience:
+                          description: >-
+                            The value that a token must have in its claim `aud`. Use one that the provider
+                            gives out for no other service.
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        caCertificates:
+                          description: >-
+                            The certificate authorities of the provider's server, in PEM. Defaults to the
+                            public ones.
+                          maxLength: 16384
+                          minLength: 64
+                          nullable: true
+                          type: string
+                        grants:
+                          description: >-
+                            The rules that give rights to tokens. A token gets the rights of all rules that
+                            match it, and is refused if none does.
+                          items:
+                            description: A rule that gives a role to the tokens in which a claim has a certain value.
+                            properties:
+                              claim:
+                                description: >-
+                                  The name of the claim, such as `sub`, `groups` or `scope`. Dots lead into
+                                  nested claims, as in `realm_access.roles`.
+                                maxLength: 128
+                                minLength: 1
+                                type: string
+                              groups:
+                                description: >-
+                                  The names of the Groups in which the role applies. Defaults to all that the
+                                  agency may read.
+                                items:
+                                  maxLength: 40
+                                  minLength: 1
+                                  type: string
+                                maxItems: 64
+                                minItems: 1
+                                nullable: true
+                                type: array
+                              role:
+                                description: The role that matching tokens get.
+                                enum:
+                                - Read
+                                - Send
+                                type: string
+                              value:
+                                description: The string that the claim must equal, or contain as an item of a list.
+                                maxLength: 255
+                                minLength: 1
+                                type: string
+                            required:
+                            - claim
+                            - role
+                            - value
+                            type: object
+                          maxItems: 64
+                          minItems: 1
+                          type: array
+                        keys:
+                          description: |-
+                            The provider's public keys as a JSON Web Key Set, for a provider that the nodes cannot reach. By default, they fetch
+                            the keys by OpenID Connect discovery.
+                          maxLength: 16384
+                          minLength: 16
+                          nullable: true
+                          type: string
+                        url:
+                          description: |-
+                            The provider's issuer URL, exactly as in the claim `iss` of its tokens. It must begin with `https://`, unless it is
+                            on a loopback address or `keys` is set.
+                          maxLength: 300
+                          minLength: 1
+                          type: string
+                      required:
+                      - audience
+                      - grants
+                      - url
+                      type: object
+                    maxItems: 8
+                    type: array
+                  revoked:
+                    description: "The tokens that the nodes refuse, of any issuer: `id/ID` for one token, or `subject/NAME` for all tokens of a subject."
+                    items:
+                      maxLength: 263
+                      pattern: ^(id|subject)/.+$
+                      type: string
+                    maxItems: 256
+                    type: array
+                  serviceAccounts:
+                    description: |-
+                      The ServiceAccounts of this cluster whose projected tokens the nodes accept. The audience of such a token must be
+                      `althing.dev/NAMESPACE/AGENCY`, with the namespace and the name of this Agency. Ignored by `althing up`.
+                    items:
+                      description: A rule that gives a role to the pods of one ServiceAccount.
+                      properties:
+                        groups:
+                          description: >-
+                            The names of the Groups in which the role applies. Defaults to all that the
+                            agency may read.
+                          items:
+                            maxLength: 40
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          minItems: 1
+                          nullable: true
+                          type: array
+                        name:
+                          description: The name of the ServiceAccount.
+                          maxLength: 160
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
+                        namespace:
+                          description: The namespace of the ServiceAccount.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        role:
+                          description: The role that its tokens get.
+                          enum:
+                          - Read
+                          - Send
+                          type: string
+                      required:
+                      - name
+                      - namespace
+                      - role
+                      type: object
+                    maxItems: 64
+                    type: array
+                type: object
             required:
             - consortium
             type: object
@@ -344,6 +490,8 @@ spec:
               rule: "!has(self.external) || !(has(self.image) || has(self.suspend))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
+            - message: "spec.external excludes spec.tokens: it applies only to a local agency"
+              rule: "!has(self.external) || !has(self.tokens)"
           status:
             description: The observed state of an agency.
             nullable: true
