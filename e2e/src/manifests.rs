@@ -249,7 +249,7 @@ impl Manifests {
                  committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [{predeploys}]\n"
             );
             if self.restricts_reading {
-                text += "    permissions: {read: [agency/agency-a]}\n";
+                text += "    permissions: {read: [agency/agency-a], send: [everybody], deploy: [everybody]}\n";
             }
             if let Some(address) = self.funded {
                 let _ = writeln!(

@@ -37,6 +37,7 @@ mod stores;
 mod successors;
 mod support;
 mod suspension;
+mod tokens;
 mod upgrades;
 mod votes;
 
