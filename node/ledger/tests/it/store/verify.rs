@@ -67,6 +67,18 @@ fn each_changed_missing_or_added_row_of_state_and_indexes_is_named() {
     }
 }
 
+#[test]
+fn row_that_names_a_future_block_is_one_finding() {
+    let machine = Machine::stored(4);
+    let mut rows = machine.store_rows();
+    let (row, height) = rows.iter_mut().find(|(row, _)| row.0 == Column::BlockHashes).unwrap();
+    height[0] = 1;
+    let expected = [(row.1.clone(), "it differs from what the chain has written")];
+    machine.store.contents.lock().rows = rows;
+    let findings = verify(&machine).findings.into_iter();
+    assert_eq!(findings.map(|it| (it.key, it.why)).collect::<Vec<_>>(), expected);
+}
+
 /// Commits a block after every fiftieth row of a scan, so also between its pages.
 struct Busy(StoreReader, Process);
 
