@@ -123,12 +123,10 @@ pub fn problems_are_reported(
     is_unseen: bool,
 ) -> Vec<String> {
     let mut told: Vec<String> = refusals.values().cloned().collect();
-    // Every new Bridge says so, whatever was changed in it.
-    told.extend(
-        troubles(under)
-            .into_values()
-            .filter(|it| !it.starts_with("its contracts are not deployed")),
-    );
+    // Every new Bridge says one of these, whatever was changed in it: a single agency runs the groups of these tests.
+    let is_of_every_bridge =
+        |text: &String| text.starts_with("its contracts are not deployed") || text.contains("A bridge needs PBFT");
+    told.extend(troubles(under).into_values().filter(|it| !is_of_every_bridge(it)));
     if told.is_empty() {
         // A value that the API server would have put there itself.
         let spec = |snapshot: &NamespaceSnapshot, name: &str| {

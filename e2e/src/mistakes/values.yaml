@@ -74,7 +74,8 @@ unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
   Agency: [approval, image, suspend]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil, local.startAtBlock0]
-  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, storage.engine, storage.maxSize, suspend]
+  # rpc.dnsNames changes only certificates, which are not compared. storage.localBlocks applies once the node has an external database.
+  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.localBlocks, storage.maxSize, suspend]
 
 values:
   Bridge:
