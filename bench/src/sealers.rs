@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use althing_e2e::Manifests;
 use anyhow::Context;
 use clap::Args;
 
@@ -19,14 +20,23 @@ pub(crate) struct Settings {
     /// The number of sealers
     #[arg(long, default_value_t = 100, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..=200))]
     sealers: usize,
+    /// The group's round timeout in seconds; it must be longer than a block takes when all sealers share this machine
+    #[arg(long, default_value_t = 30)]
+    round_timeout: u32,
 }
 
 /// Runs the part.
-pub(crate) async fn run(options: &Options, Settings { sealers }: Settings) -> anyhow::Result<()> {
+pub(crate) async fn run(options: &Options, settings: Settings) -> anyhow::Result<()> {
+    let Settings { sealers, round_timeout } = settings;
     let figure = |what: &str, value: String, target| report::figure("sealers", what, &value, target);
     report::line(&format!("sealers     starting {sealers} nodes"))?;
     let began = Instant::now();
-    let chain = Chain::of(sealers, 0, options.edition, 2).await?;
+    let manifests = Manifests {
+        edition: options.edition,
+        round_seconds: round_timeout,
+        ..Manifests::uniform(sealers, 1)
+    };
+    let chain = Chain::from_manifests(&manifests, 2).await?;
     figure(
         "from the start until the token is shared",
         format!("{} s", began.elapsed().as_secs()),
@@ -51,5 +61,8 @@ pub(crate) async fn run(options: &Options, Settings { sealers }: Settings) -> an
         largest = largest.max(member.resident_bytes()?);
     }
     figure("memory of the largest node", format!("{} MB", largest / 1_000_000), "")?;
-    report::command("sealers", &format!("--sealers {sealers}"))
+    report::command(
+        "sealers",
+        &format!("--sealers {sealers} --round-timeout {round_timeout}"),
+    )
 }

@@ -128,6 +128,8 @@ pub struct Manifests {
     pub groups: Vec<GroupPlan>,
     /// Transactions a block may have.
     pub max_transactions: u32,
+    /// The timeout of the first round for a block, in seconds.
+    pub round_seconds: u32,
     pub edition: Edition,
     /// An account that owns one ether in every group.
     pub funded: Option<alloy_primitives::Address>,
@@ -162,6 +164,7 @@ impl Manifests {
             nodes: sealers,
             groups: (1..=groups).map(group).collect(),
             max_transactions: 1000,
+            round_seconds: 3,
             edition: Edition::Standard,
             funded: None,
             stores: BTreeMap::new(),
@@ -191,6 +194,7 @@ impl Manifests {
             nodes: 6,
             groups,
             max_transactions: 1000,
+            round_seconds: 3,
             edition: Edition::Standard,
             funded: None,
             stores: BTreeMap::new(),
@@ -239,13 +243,14 @@ impl Manifests {
             let id = group.id;
             let sealers = sealers.join(", ");
             let limit = self.max_transactions;
+            let timeout = self.round_seconds;
             let consensus = group.consensus;
             let predeploys = self.predeploys.join(", ");
             let _ = write!(
                 text,
                 "---\n{API}\nkind: Group\nmetadata: {{name: group-{id}}}\nspec:\n  consortium: trade\n  groupId: {id}\n  genesis:\n    \
                  timestamp: \"2026-01-01T00:00:00Z\"\n    sealers: [{sealers}]\n    \
-                 consensus: {{{consensus}, maxTransactions: {limit}, timeout: 3s}}\n    state: {state}\n    \
+                 consensus: {{{consensus}, maxTransactions: {limit}, timeout: {timeout}s}}\n    state: {state}\n    \
                  committee: {{seats: [{{agency: agency-a, weight: 1}}], threshold: 50}}\n    predeploys: [{predeploys}]\n"
             );
             if self.restricts_reading {
