@@ -37,7 +37,7 @@ def chart():
 
     ours = int(find(r"^throughput +transfers included a second +(\d+)"))
     theirs = int(find(r"^peers +geth: transfers included a second +(\d+)"))
-    machine = find(r"^machine +(.+?)(?: before)?$")
+    machine = find(r"^machine +([^;\n]+)")
     bars = [("Althing, PBFT", ours, ACCENT), (f"geth {find(r'^peers +geth ([0-9.]+):')}, Clique", theirs, DIM)]
     elements = [text(MARGIN, 36, "ERC-20 transfers a second, four nodes on one machine", attributes=' font-weight="600"')]
     for row, (name, value, colour) in enumerate(bars):
