@@ -47,7 +47,9 @@ impl Raft {
     pub(super) fn on_round_timer(&mut self) {
         let quorum = self.quorum();
         let may_vote = self.may_vote();
-        let is_unfit = self.is_unfit();
+        // If its clock was set back, a leader rejects its own block. It cannot propose another in this term, and a sole
+        // sealer has no followers whose silence would end the term.
+        let is_unfit = self.is_unfit() || self.rejects_proposal_of(self.term.current);
         let has_proposed = self.proposal().is_some();
         match &mut self.role {
             Role::Leader { .. } if is_unfit => self.step_aside(),

@@ -1,5 +1,6 @@
 //! Scripted runs in which clocks are far ahead.
 
+use althing_replica::task::TaskKind;
 use althing_sim::Setup;
 use althing_types::genesis::ConsensusKind::{self, Pbft, Raft};
 
@@ -40,6 +41,27 @@ fn pbft_finishes_a_block_that_was_prepared_while_the_clocks_were_ahead() {
 fn raft_goes_on_after_a_block_was_acknowledged_while_the_clocks_were_ahead() {
     for sealers in 2..=4 {
         assert_goes_on_after_a_correction_within_a_round(Raft, sealers);
+    }
+}
+
+#[test]
+fn sole_sealer_goes_on_when_its_clock_is_corrected_while_it_builds_a_block() {
+    for protocol in [Pbft, Raft] {
+        for elapsed_ms in 0..30 {
+            let mut group = Setup::new(protocol, 1).start();
+            group.submit(0, &[100]);
+            group.run(5_000);
+            group.set_clock_off(0, MONTH_MS);
+            // Some runs have the consensus ask for a block before the correction, and receive it afterwards.
+            group.stall(0, TaskKind::Executor, 15);
+            group.submit(0, &[100]);
+            group.run(elapsed_ms);
+            group.stall(0, TaskKind::Consensus, 100);
+            group.run(50);
+            group.set_clock_off(0, 0);
+            group.run(60_000);
+            assert_eq!(group.heights(), [2], "{protocol:?} stalled after {elapsed_ms} ms");
+        }
     }
 }
 
