@@ -1,7 +1,7 @@
 //! Gives the EVM access to the parent block's state. Every value read is remembered, so that the block's net changes
 //! can be computed at the end.
 
-use alloy_primitives::map::{AddressMap, HashMap};
+use alloy_primitives::map::{AddressMap, Entry, HashMap};
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, U256};
 use revm::Database;
@@ -158,12 +158,10 @@ impl StateCache<'_> {
 
     /// Returns the value of a storage slot in the parent block's state, and caches it.
     pub(crate) fn parent_storage(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
-        if let Some(word) = self.slots.get(&(address, slot)) {
-            return Ok(*word);
-        }
-        let word = self.reader.storage(&address, &slot)?;
-        self.slots.insert((address, slot), word);
-        Ok(word)
+        Ok(match self.slots.entry((address, slot)) {
+            Entry::Occupied(known) => *known.get(),
+            Entry::Vacant(new) => *new.insert(self.reader.storage(&address, &slot)?),
+        })
     }
 
     /// Returns the byte string, such as a table row, with this hash. Reading it is charged per byte, so it does not
@@ -213,9 +211,7 @@ impl Database for StateCache<'_> {
     }
 
     fn storage(&mut self, address: Address, index: U256) -> Result<U256, ReadError> {
-        let value = self.reader.storage(&address, &index)?;
-        self.slots.insert((address, index), value);
-        Ok(value)
+        Ok(self.parent_storage(address, index)?)
     }
 
     fn block_hash(&mut self, number: u64) -> Result<B256, ReadError> {

@@ -58,8 +58,8 @@ pub(super) struct Lane {
 /// The result and cost of executing one transaction speculatively.
 pub(super) struct Run {
     /// The recorded reads and writes. `None` if the execution had an error, exceeded a limit, or has effects that only
-    /// serial execution supports.
-    pub(super) speculation: Option<Speculation>,
+    /// serial execution supports. It is boxed because it is large and is moved several times.
+    pub(super) speculation: Option<Box<Speculation>>,
     pub(super) lane: usize,
     pub(super) work: u64,
     pub(super) time: Duration,
@@ -116,7 +116,7 @@ impl Task<'_> {
         hashes: &mut BloomHashes,
         index: usize,
         work: u64,
-    ) -> Option<Speculation> {
+    ) -> Option<Box<Speculation>> {
         let recovered = self.window[index];
         let purpose = match recovered.transaction.nonce() {
             Some(nonce) => {
@@ -135,17 +135,18 @@ impl Task<'_> {
         let speculation = outcome.ok().filter(|_| has_work_left).and_then(|result| {
             let work = result.work;
             let known = &mut *view.known();
-            let speculation = Speculation {
-                words: known.words_used(state, cache)?,
+            let speculation = Box::new(Speculation {
+                words: known.words_used(state)?,
                 accounts: known.accounts_used(state)?,
                 values: cache.values.drain().collect(),
                 memory_bytes: result.memory_bytes,
                 receipt: receipt(transaction_type, result, 0, self.rules.evm_hash(), hashes),
                 work,
-            };
+            });
             known.assume(&speculation);
             Some(speculation)
         });
+        view.known().words_read.clear();
         state.clear();
         cache.accounts.clear();
         cache.slots.clear();
@@ -158,29 +159,30 @@ impl Task<'_> {
 #[derive(Default)]
 struct Known {
     accounts: AddressMap<Seen<Option<Account>>>,
-    words: HashMap<(Address, U256), Seen<U256>>,
+    /// The slots that earlier transactions of the batch have changed.
+    words_written: HashMap<(Address, U256), U256>,
+    /// The slots that the current transaction has read. Each is listed once, because the EVM's cache answers repeated
+    /// reads. `words_used` relies on that.
+    words_read: Vec<((Address, U256), Seen<U256>)>,
     values: HashMap<B256, Bytes>,
 }
 
 impl Known {
     fn clear(&mut self) {
         self.accounts.clear();
-        self.words.clear();
+        self.words_written.clear();
         self.values.clear();
     }
 
     /// Returns the storage slots that a transaction accessed. Returns `None` if a slot was used without being read from
     /// the state, which happens in a contract creation, even a reverted one.
-    fn words_used(&self, state: &EvmState, cache: &StateCache<'_>) -> Option<Vec<WordUse>> {
-        let mut words = Vec::with_capacity(cache.slots.len());
-        for key @ (address, slot) in cache.slots.keys() {
-            let loaded = state.get(address).and_then(|account| account.storage.get(slot));
-            words.push(WordUse {
-                key: *key,
-                seen: *self.words.get(key)?,
-                after: loaded.map(|word| word.present_value),
-            });
-        }
+    fn words_used(&self, state: &EvmState) -> Option<Vec<WordUse>> {
+        let used = |&(key, seen): &((Address, U256), Seen<U256>)| {
+            let loaded = state.get(&key.0).and_then(|account| account.storage.get(&key.1));
+            let after = loaded.map(|word| word.present_value);
+            WordUse { key, seen, after }
+        };
+        let words: Vec<WordUse> = self.words_read.iter().map(used).collect();
         let loaded: usize = state.values().map(|account| account.storage.len()).sum();
         (loaded == words.iter().filter(|word| word.after.is_some()).count()).then_some(words)
     }
@@ -212,7 +214,7 @@ impl Known {
         }
         for word in &speculation.words {
             if let Some(after) = word.after.filter(|after| *after != word.seen.value) {
-                self.words.insert(word.key, Seen::assumed(after));
+                self.words_written.insert(word.key, after);
             }
         }
         self.values.extend(speculation.values.iter().cloned());
@@ -262,14 +264,12 @@ impl View<'_> {
     }
 
     fn word_of_block(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        match self
-            .task
-            .journal
-            .get(address)
-            .and_then(|account| account.storage.get(slot))
-        {
-            Some(word) => Ok(word.present_value),
-            None => self.task.cache.reader.storage(address, slot),
+        let Task { journal, cache, .. } = self.task;
+        let loaded = journal.get(address).and_then(|account| account.storage.get(slot));
+        let known = loaded.map(|word| word.present_value);
+        match known.or_else(|| cache.slots.get(&(*address, *slot)).copied()) {
+            Some(word) => Ok(word),
+            None => cache.reader.storage(address, slot),
         }
     }
 }
@@ -283,10 +283,14 @@ impl StateReader for View<'_> {
     }
 
     fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        Ok(match self.known().words.entry((*address, *slot)) {
-            Entry::Occupied(known) => known.get().value,
-            Entry::Vacant(new) => new.insert(Seen::found(self.word_of_block(address, slot)?)).value,
-        })
+        let key = (*address, *slot);
+        let mut known = self.known();
+        let seen = match known.words_written.get(&key) {
+            Some(word) => Seen::assumed(*word),
+            None => Seen::found(self.word_of_block(address, slot)?),
+        };
+        known.words_read.push((key, seen));
+        Ok(seen.value)
     }
 
     /// Returns the code or table row with this hash. The read needs no conflict check: the hash determines the

@@ -173,7 +173,7 @@ impl<'a> Speculator<'a> {
     pub(crate) fn turn<T>(
         &mut self,
         recovered: &RecoveredTransaction,
-        adopt: impl FnOnce(Speculation) -> Option<T>,
+        adopt: impl FnOnce(Box<Speculation>) -> Option<T>,
     ) -> (Option<T>, Duration) {
         self.pause = self.pause.saturating_sub(1);
         // A leader leaves transactions out, but keeps the order of the others.

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 /// The mean processor time of a transaction from which speculation pays. Recording and validating a transaction's reads
-/// costs about as much as a token transfer, which takes a quarter of this.
+/// costs about 7 µs, half as much as a token transfer takes (bench/README.md).
 pub(super) const HEAVY: Duration = Duration::from_micros(100);
 /// The least time of a sample, in multiples of the threshold. A block's first transaction is slow because it loads its
 /// contract, and must not decide alone.
