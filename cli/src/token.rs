@@ -156,7 +156,8 @@ pub async fn revoke<F: Args>(
     common: &Common<F>,
     format: Format,
 ) -> anyhow::Result<bool> {
-    let before = Folder::load(&common.dir, backend.applied().await?.namespace)?;
+    let applied = backend.applied().await?;
+    let before = Folder::load(&common.dir, applied.namespace.clone())?;
     let manifests = before.manifests()?;
     ensure!(
         !manifests.agencies.is_empty(),
@@ -164,7 +165,9 @@ pub async fn revoke<F: Args>(
         common.dir.display()
     );
     let agency = own_agency(&manifests, args.agency.as_deref())?;
-    let list = with_revocation(revoked(&manifests, &agency), &args.revocation, Timestamp::now());
+    // The folder may lack what somebody else has revoked since, and applying it must not undo that.
+    let known = [revoked(&manifests, &agency), revoked(&applied, &agency)].concat();
+    let list = with_revocation(&known, &args.revocation, Timestamp::now());
     let mut folder = before.clone();
     folder.set(("Agency", &agency), &["spec", "tokens", "revoked"], json!(list))?;
     folder.manifests().context("nothing was changed")?;
@@ -199,11 +202,10 @@ fn with_revocation(list: &[String], new: &Revocation, now: Timestamp) -> Vec<Str
         Ok(Revocation::Id(id)) => AgencyToken::last_day(&id).is_none_or(|day| Some(day) >= yesterday),
         _ => true,
     };
-    let mut list: Vec<String> = list.iter().filter(is_needed).cloned().collect();
-    if !list.contains(&new.to_string()) {
-        list.push(new.to_string());
-    }
-    list
+    let new = new.to_string();
+    let mut seen = BTreeSet::new();
+    let all = list.iter().filter(is_needed).chain([&new]);
+    all.filter(|entry| seen.insert(*entry)).cloned().collect()
 }
 
 fn revoked<'a>(manifests: &'a NamespaceManifests, agency: &str) -> &'a [String] {

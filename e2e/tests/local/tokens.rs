@@ -25,6 +25,13 @@ async fn token_reads_a_closed_group_until_it_is_revoked() {
         .replace(":8545", ":$((8545 + ALTHING_PORT_OFFSET))");
     let said = shell.run_commands(&commands, PATIENCE).await.unwrap();
     assert_eq!(said, page.blocks("text").unwrap().concat());
+
+    // A colleague's folder lacks that revocation.
+    let stale = "cp -rL deploy/samples/regulator stale
+        althing token revoke subject/other --as bank-a --dir stale >&2
+        grep -o 'subject/[a-z]*' stale/agencies.yaml";
+    let revoked = shell.run_commands(stale, PATIENCE).await.unwrap();
+    assert_eq!(revoked, "subject/explorer\nsubject/other\n");
 }
 
 #[tokio::test(flavor = "multi_thread")]
