@@ -115,7 +115,7 @@ jobs:
         run: |
           version=${VERSION#v}
           docker login --username "$REGISTRY_USER" --password-stdin "${REGISTRY%%/*}" <<<"$REGISTRY_PASSWORD"
-          for image in node operator bridge; do
+          for image in node operator bridge console; do
             buildah manifest create "$image"
             for arch in amd64 arm64; do
               buildah manifest add "$image" "docker-archive:dist/althing-$image-$version-linux-$arch.tar"
@@ -141,6 +141,12 @@ jobs:
         with:
           subject-name: ${{ vars.IMAGE_REGISTRY }}/althing/bridge
           subject-digest: ${{ steps.push.outputs.bridge }}
+          push-to-registry: true
+      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: vars.IMAGE_REGISTRY != ''
+        with:
+          subject-name: ${{ vars.IMAGE_REGISTRY }}/althing/console
+          subject-digest: ${{ steps.push.outputs.console }}
           push-to-registry: true
       # Last, so that a release is whole when it shows.
       - name: Release

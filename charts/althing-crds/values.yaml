@@ -10,7 +10,7 @@ admissionPolicies:
   enabled: true
 
 userRoles:
-  # ClusterRoles for people: althing-view and althing-edit extend view and edit; althing-governance is bound by hand.
+  # ClusterRoles for people: althing-view and althing-edit extend view and edit; althing-governance is bound by hand. Shared web consoles need althing-console.
   enabled: true
 
 # Additional labels of all objects of the chart.

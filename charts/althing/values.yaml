@@ -32,6 +32,15 @@ bridgeImage:
   tag: ""
   digest: ""
 
+# The image of shared web consoles.
+consoleImage:
+  # image.registry by default.
+  registry: ""
+  repository: althing/console
+  # The chart's appVersion by default.
+  tag: ""
+  digest: ""
+
 # Pull secrets of the operator's pods.
 imagePullSecrets: []
 

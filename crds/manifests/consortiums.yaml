@@ -345,6 +345,174 @@ spec:
                 minLength: 1
                 nullable: true
                 type: string
+              console:
+                description: |-
+                  Runs a read-only web console for the whole namespace, to which people sign in with OpenID Connect. Only one
+                  Consortium of a namespace may have it. Ignored by `althing up`.
+                nullable: true
+                properties:
+                  grants:
+                    description: |-
+                      The rules that decide which groups a person sees. A person sees the groups of all rules that match their ID token,
+                      and cannot sign in if none does.
+                    items:
+                      description: >-
+                        A rule that shows groups to the people in whose ID token a claim has a certain
+                        value.
+                      properties:
+                        claim:
+                          description: >-
+                            The name of the claim, such as `groups` or `sub`. Dots lead into nested claims,
+                            as in `realm_access.roles`.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                        groups:
+                          description: |-
+                            The names of the Groups to show. Without this field, a person sees the whole namespace, including the problems of
+                            its nodes and the forms that write manifests.
+                          items:
+                            maxLength: 40
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          minItems: 1
+                          nullable: true
+                          type: array
+                        value:
+                          description: The string that the claim must equal, or contain as an item of a list.
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                      required:
+                      - claim
+                      - value
+                      type: object
+                    maxItems: 64
+                    minItems: 1
+                    type: array
+                  httpRoute:
+                    description: Creates an HTTPRoute of the Gateway API for the host of `url`.
+                    nullable: true
+                    properties:
+                      gateway:
+                        description: The name of the Gateway.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      listener:
+                        description: The name of the Gateway's listener. Defaults to all that accept the host.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      namespace:
+                        description: The namespace of the Gateway. Defaults to that of the Consortium.
+                        maxLength: 63
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - gateway
+                    type: object
+                  ingress:
+                    description: Creates an Ingress for the host of `url`.
+                    nullable: true
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: >-
+                          The annotations of the Ingress, such as `cert-manager.io/cluster-issuer`, each
+                          at most 1,024 bytes.
+                        maxProperties: 32
+                        type: object
+                      className:
+                        description: The name of the IngressClass. Defaults to the cluster's default class.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      tlsSecretName:
+                        description: >-
+                          The name of the Secret with the host's TLS certificate. Defaults to the ingress
+                          controller's own certificate.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    type: object
+                  provider:
+                    description: The OpenID Connect provider at which people sign in.
+                    properties:
+                      caCertificates:
+                        description: >-
+                          The certificate authorities of the provider's server, in PEM. Defaults to the
+                          public ones.
+                        maxLength: 16384
+                        minLength: 64
+                        nullable: true
+                        type: string
+                      clientId:
+                        description: The client id under which the console is registered.
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      clientSecretName:
+                        description: |-
+                          The name of a Secret with the key `client-secret`, if the console is registered as a confidential client. The Secret
+                          needs the label `althing.dev/secret-of: consortium.NAME`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                      scopes:
+                        description: |-
+                          The scopes to request besides `openid`, such as `profile` and `groups`. They must make the provider put the claims
+                          of `grants` into the ID token.
+                        items:
+                          maxLength: 128
+                          pattern: ^[!#-\[\]-~]+$
+                          type: string
+                        maxItems: 16
+                        type: array
+                      url:
+                        description: >-
+                          The provider's issuer URL, exactly as in the claim `iss` of its tokens. It must
+                          begin with `https://`.
+                        maxLength: 300
+                        minLength: 1
+                        type: string
+                    required:
+                    - clientId
+                    - url
+                    type: object
+                  rpcUrl:
+                    description: |-
+                      The address at which wallets reach the nodes' JSON-RPC from outside the cluster, without `/group/ID`. The console
+                      only shows it, and offers it to wallets.
+                    maxLength: 300
+                    nullable: true
+                    pattern: ^https?://[^\s@?#]+$
+                    type: string
+                  url:
+                    description: |-
+                      The address at which people open the console, without a path. It must begin with `https://`, unless it is on a
+                      loopback address. Register it with the provider as a redirect URI, followed by `/sign-in`.
+                    maxLength: 300
+                    pattern: ^https?://[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?/?$
+                    type: string
+                required:
+                - grants
+                - provider
+                - url
+                type: object
               cryptography:
                 default: Standard
                 description: |-

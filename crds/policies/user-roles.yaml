@@ -61,3 +61,28 @@ rules:
   - deletecollection
   - patch
   - update
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: althing-console
+rules:
+- apiGroups:
+  - althing.dev
+  resources:
+  - agencies
+  - bridges
+  - consortiums
+  - ledgergroups
+  - ledgernodes
+  verbs:
+  - get
+  - list
+- apiGroups:
+  - ""
+  resources:
+  - configmaps
+  - pods
+  verbs:
+  - get
+  - list

@@ -31,6 +31,7 @@ pub fn consortium() -> Consortium {
         image: None,
         suspend: false,
         backup: None,
+        console: None,
         completed_restore: None,
         template: None,
     };

@@ -23,11 +23,11 @@ struct FieldGuard {
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [FieldGuard; 6] = [
+const GUARDS: [FieldGuard; 8] = [
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
-        fields: &["registrar", "trust", "revocations"],
+        fields: &["registrar", "trust", "revocations", "console"],
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },
@@ -77,6 +77,21 @@ const GUARDS: [FieldGuard; 6] = [
         fields: &["backup.target"],
         right: ["", "pods", "create"],
         reason: "decides which servers get the node's credentials. Setting, changing or deleting it needs the right to create pods in this namespace",
+    },
+    // The host of the Ingress is in `url`, so the whole field is guarded.
+    FieldGuard {
+        name: "console-hosts",
+        plurals: &["consortiums"],
+        fields: &["console"],
+        right: ["networking.k8s.io", "ingresses", "create"],
+        reason: "can claim a host name. Setting, changing or deleting it needs the right to create ingresses in this namespace",
+    },
+    FieldGuard {
+        name: "console-routes",
+        plurals: &["consortiums"],
+        fields: &["console.httpRoute"],
+        right: ["gateway.networking.k8s.io", "httproutes", "create"],
+        reason: "attaches to a Gateway. Setting, changing or deleting it needs the right to create httproutes in this namespace",
     },
 ];
 

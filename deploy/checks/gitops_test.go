@@ -48,7 +48,7 @@ func TestGitOpsExamplesNeverPruneDefinitionsNorForce(t *testing.T) {
 
 func TestGitOpsExamplesNameImagesThatAreThere(t *testing.T) {
 	hosted := string(output(t, program(t, "KUBECTL"), "kustomize", "deploy/kustomize/overlays/hosted"))
-	for _, image := range []string{"localhost/althing/operator", "localhost/althing/node", "localhost/althing/bridge"} {
+	for _, image := range []string{"localhost/althing/operator", "localhost/althing/node", "localhost/althing/bridge", "localhost/althing/console"} {
 		if !strings.Contains(hosted, image+":") {
 			t.Errorf("the overlay knows no %s", image)
 		}

@@ -25,12 +25,15 @@ func TestOneVersionEverywhere(t *testing.T) {
 		{`image: localhost/althing/operator:(.+)`, "deploy/kustomize/base/deployment.yaml"},
 		{`value: localhost/althing/node:(.+)`, "deploy/kustomize/base/deployment.yaml"},
 		{`value: localhost/althing/bridge:(.+)`, "deploy/kustomize/base/deployment.yaml"},
+		{`value: localhost/althing/console:(.+)`, "deploy/kustomize/base/deployment.yaml"},
 		{`localhost/althing/operator=.+:(.+)`, "deploy/gitops/argocd/applications.yaml"},
 		{`localhost/althing/node=.+:(.+)`, "deploy/gitops/argocd/applications.yaml"},
 		{`localhost/althing/bridge=.+:(.+)`, "deploy/gitops/argocd/applications.yaml"},
+		{`localhost/althing/console=.+:(.+)`, "deploy/gitops/argocd/applications.yaml"},
 		{`localhost/althing/operator,.+newTag: (.+)}`, "deploy/gitops/flux/kustomizations.yaml"},
 		{`localhost/althing/node,.+newTag: (.+)}`, "deploy/gitops/flux/kustomizations.yaml"},
 		{`localhost/althing/bridge,.+newTag: (.+)}`, "deploy/gitops/flux/kustomizations.yaml"},
+		{`localhost/althing/console,.+newTag: (.+)}`, "deploy/gitops/flux/kustomizations.yaml"},
 	} {
 		if found := first(t, place.pattern, place.file); found != version {
 			t.Errorf("%s: %s is %s, the project's version is %s", place.file, place.pattern, found, version)

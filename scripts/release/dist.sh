@@ -2,7 +2,7 @@
 # Everything that a release publishes for this machine's architecture, in dist/:
 #
 #   althing-VERSION-linux-ARCH.tar.gz   the programs, man pages, completions, samples, documents, a bridge's contracts, licences: runs on a machine without a tool chain
-#   althing-{node,operator,bridge}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
+#   althing-{node,operator,bridge,console}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
 #   althing-VERSION.tgz, althing-crds-VERSION.tgz    charts
 #   *.cdx.json                          what each program is made of (CycloneDX)
 #   SHA256SUMS
@@ -64,9 +64,9 @@ archive() {
 images() {
   local image limit megabytes file
   mkdir -p "$dist/images"
-  scripts/release/licences.py althing-node althing-kubernetes althing-bridge >"$dist/images/THIRD-PARTY-LICENCES"
+  scripts/release/licences.py althing-node althing-kubernetes althing-bridge althing-kubectl >"$dist/images/THIRD-PARTY-LICENCES"
   scripts/release/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
-  for image in node=60 operator=30 bridge=30; do
+  for image in node=60 operator=30 bridge=30 console=60; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
     mv "$dist/images/$image.tar" "$file"

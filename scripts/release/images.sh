@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The images of the node, the operator and the agent of bridges, as archives that `ctr images import` and `docker load` read. No daemon, no
-# registry; they are named localhost/althing/{node,operator,bridge}:VERSION.
+# The images of the node, the operator, the agent of bridges and the shared web console, as archives that `ctr images import` and `docker load` read. No daemon, no
+# registry; they are named localhost/althing/{node,operator,bridge,console}:VERSION.
 #
 #   scripts/release/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
 #   scripts/release/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
@@ -43,6 +43,7 @@ pack() {
 
 build_image() {
   local image=$1 program=$from/althing-$1 archive=$archives/$1.tar context=$archives/$1.new
+  [ "$image" != console ] || program=$from/kubectl-althing
   local name=localhost/althing/$image:$version
   local inputs=("$program" "deploy/container/$image.Containerfile" scripts/release/images.sh Cargo.toml "${licences[@]}")
   if [ -f "$archive" ] && stamp_is_fresh "image-$image" "${inputs[@]}"; then
@@ -72,6 +73,6 @@ mkdir -p "$archives"
 exec 9>"$archives/lock"
 flock 9
 [ $# -gt 0 ] || step 'build' cargo build --workspace --bins
-for image in node operator bridge; do
+for image in node operator bridge console; do
   step "image of the $image" build_image "$image"
 done

@@ -481,6 +481,11 @@ spec:
       spec.revocations decides about trust or votes. Setting, changing or deleting it
       needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?console) == (oldObject == null ? optional.none() : oldObject.spec.?console) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.console decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -717,6 +722,82 @@ metadata:
   name: backup-targets.althing.dev
 spec:
   policyName: backup-targets.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: console-hosts.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - consortiums
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?console) == (oldObject == null ? optional.none() : oldObject.spec.?console) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('networking.k8s.io').resource('ingresses').namespace(request.namespace).check('create').allowed())"
+    message: >-
+      spec.console can claim a host name. Setting, changing or deleting it needs the
+      right to create ingresses in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: console-hosts.althing.dev
+spec:
+  policyName: console-hosts.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: console-routes.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - consortiums
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?console.?httpRoute) == (oldObject == null ? optional.none() : oldObject.spec.?console.?httpRoute) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('gateway.networking.k8s.io').resource('httproutes').namespace(request.namespace).check('create').allowed())"
+    message: >-
+      spec.console.httpRoute attaches to a Gateway. Setting, changing or deleting it
+      needs the right to create httproutes in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: console-routes.althing.dev
+spec:
+  policyName: console-routes.althing.dev
   validationActions:
   - Deny
 ---

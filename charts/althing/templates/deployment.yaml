@@ -78,6 +78,8 @@ spec:
               value: {{ include "althing.podImage" (list . .Values.nodeImage) }}
             - name: ALTHING_BRIDGE_IMAGE
               value: {{ include "althing.podImage" (list . .Values.bridgeImage) }}
+            - name: ALTHING_CONSOLE_IMAGE
+              value: {{ include "althing.podImage" (list . .Values.consoleImage) }}
             {{- with .Values.nodeImage.allowed }}
             - name: ALTHING_ALLOWED_IMAGES
               value: {{ join "," . | quote }}

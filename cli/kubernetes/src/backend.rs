@@ -21,7 +21,7 @@ use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, AgentName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
-use althing_operator::plan::{Identity, Ports};
+use althing_operator::plan::{Identity, Ports, console};
 use althing_operator::status::ObjectRef;
 use althing_types::genesis::parse_canonical;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, OVER_RATE, UNAUTHORIZED};
@@ -39,6 +39,7 @@ use crate::index::index;
 use crate::reports::{self, within};
 use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
+use crate::token_use::TokenUse;
 use crate::tunnels::{Endpoint, RequestError, Tunnels, exchange, no_answer};
 use crate::{doctor, exec};
 
@@ -60,6 +61,9 @@ pub(crate) enum Purpose {
     /// The backend serves the web console. It uses a shorter timeout than a command, and also reads certificates and
     /// the user's permissions.
     Web,
+    /// The backend serves the shared web console, from a pod. It reads only manifests, pods and ConfigMaps, and presents
+    /// the pod's token to nodes that restrict their clients.
+    SharedWeb,
 }
 
 /// The backend through which commands access one namespace of a Kubernetes cluster. It caches the namespace's objects
@@ -69,6 +73,7 @@ pub(crate) struct ClusterBackend {
     namespace: Namespace,
     purpose: Purpose,
     tunnels: Tunnels,
+    token_use: TokenUse,
     snapshot: Mutex<(Instant, Arc<NamespaceSnapshot>)>,
     extras: Mutex<Option<(Instant, Extras)>>,
     /// The cache of parsed genesis documents, keyed by the genesis hash in each Group's status.
@@ -83,11 +88,15 @@ impl ClusterBackend {
     pub(crate) fn new(client: Client, snapshot: NamespaceSnapshot, purpose: Purpose) -> Self {
         let namespace = snapshot.manifests.namespace.clone();
         Self {
-            tunnels: Tunnels::new(&client, namespace.as_str()),
+            tunnels: match purpose {
+                Purpose::SharedWeb => Tunnels::direct(&client, namespace.as_str()),
+                _ => Tunnels::new(&client, namespace.as_str()),
+            },
             client,
             namespace,
             purpose,
             snapshot: Mutex::new((Instant::now(), Arc::new(snapshot))),
+            token_use: TokenUse::default(),
             extras: Mutex::default(),
             genesis: Mutex::default(),
         }
@@ -97,6 +106,11 @@ impl ClusterBackend {
     /// objects.
     pub(crate) async fn connect(target: &Target, purpose: Purpose) -> anyhow::Result<Self> {
         let (client, namespace) = target.connect_to_one().await?;
+        Self::read(client, namespace, purpose).await
+    }
+
+    /// Reads `namespace` with `client`. Fails if the namespace has no Althing objects.
+    pub(crate) async fn read(client: Client, namespace: Namespace, purpose: Purpose) -> anyhow::Result<Self> {
         let snapshot = read_one(&client, &Scope::Namespace(namespace.to_string())).await?;
         Ok(Self::new(client, snapshot, purpose))
     }
@@ -215,11 +229,19 @@ impl ClusterBackend {
     }
 
     /// Sends a JSON-RPC request to a node without a client certificate, because most users may not read the
-    /// administrator's key. If the node refuses that client, the request is repeated as an administrator, except for
-    /// `Purpose::Inspection`.
+    /// administrator's key. If the node refuses that client, the request is repeated as an administrator, or with the
+    /// token of the shared web console. For `Purpose::Inspection`, it is not repeated.
     async fn ask(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
-        let answer = self.exchange(node, Endpoint::Rpc, path, request).await?;
-        if !is_restricted(&answer) || self.purpose == Purpose::Inspection {
+        let target = (node.clone(), path.to_owned());
+        if !self.token_use.is_needed(&target, Instant::now())? {
+            let answer = self.exchange(node, Endpoint::Rpc, path, request).await?;
+            if !is_restricted(&answer) || self.purpose == Purpose::Inspection {
+                return Ok(answer);
+            }
+        }
+        if self.purpose == Purpose::SharedWeb {
+            let answer = self.exchange(node, Endpoint::RpcWithToken, path, request).await?;
+            self.token_use.record(target, &answer, Instant::now());
             return Ok(answer);
         }
         self.exchange(node, Endpoint::RpcAsAdmin, path, request).await.context(
@@ -261,7 +283,9 @@ impl ClusterBackend {
         let snapshot = self.snapshot();
         let identity = snapshot.manifests.rpc_identity(node);
         let trust = match self.purpose {
-            Purpose::Inspection => Err(anyhow!("no status has the certificate authority of Node {node}")),
+            Purpose::Inspection | Purpose::SharedWeb => {
+                Err(anyhow!("no status has the certificate authority of Node {node}"))
+            }
             Purpose::Command | Purpose::Web => self.certificate_file(&identity, names::TRUST_FILE).await,
         };
         let trust = trust.or_else(|error| published_trust(&snapshot.manifests, node).ok_or(error));
@@ -271,13 +295,20 @@ impl ClusterBackend {
                     .await
                     .map_err(no_answer)?,
             ),
-            Endpoint::Metrics | Endpoint::Rpc => None,
+            Endpoint::Metrics | Endpoint::Rpc | Endpoint::RpcWithToken => None,
         };
         let host = format!("{}.{}.svc", names::node(node), self.namespace());
         let stream = tls_over(stream, &trust.map_err(no_answer)?, admin.as_ref(), &host).await;
-        Connection::over(stream.map_err(no_answer)?, &host, forward)
-            .await
-            .map_err(no_answer)
+        let connection = Connection::over(stream.map_err(no_answer)?, &host, forward).await;
+        let connection = connection.map_err(no_answer)?;
+        match snapshot.manifests.agency_name_of(node.as_str()) {
+            Some(agency) if endpoint == Endpoint::RpcWithToken => {
+                // The kubelet replaces the file before the token expires.
+                let file = Path::new(console::FOLDER).join(console::token_file(agency));
+                Ok(connection.with_token(move || std::fs::read_to_string(&file).ok()))
+            }
+            _ => Ok(connection),
+        }
     }
 
     async fn admin_credentials(
@@ -302,10 +333,9 @@ impl Backend for ClusterBackend {
     }
 
     fn timeout(&self) -> Duration {
-        if self.purpose == Purpose::Web {
-            PAGE_TIMEOUT
-        } else {
-            reports::TIMEOUT
+        match self.purpose {
+            Purpose::Web | Purpose::SharedWeb => PAGE_TIMEOUT,
+            Purpose::Inspection | Purpose::Command => reports::TIMEOUT,
         }
     }
 
@@ -361,12 +391,16 @@ impl Backend for ClusterBackend {
                 // The web console shows a missing permission once, instead of a finding for each node.
                 answers.retain(|_, answer| !matches!(answer.report, Err(Unreachable::Forbidden(_))));
             }
-            Ok(doctor::examine(&self.client, &self.snapshot(), &answers, found).await)
+            let client = Some(&self.client).filter(|_| self.purpose != Purpose::SharedWeb);
+            Ok(doctor::examine(client, &self.snapshot(), &answers, found).await)
         })
     }
 
     fn log<'a>(&'a self, node: &'a NodeName) -> Pending<'a, String> {
-        Box::pin(doctor::log(self.api(), node))
+        match self.purpose {
+            Purpose::SharedWeb => Box::pin(async { Ok(String::new()) }),
+            _ => Box::pin(doctor::log(self.api(), node)),
+        }
     }
 
     fn post<'a>(&'a self, node: &'a NodeName, path: &'a str, request: &'a Value, access: Access) -> Pending<'a, Value> {

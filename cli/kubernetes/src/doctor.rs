@@ -28,9 +28,9 @@ const LOG_BYTES_MAX: i64 = 4 << 20;
 const FREE_MIN: f64 = 0.15;
 
 /// Checks the Kubernetes resources of a namespace. `shared` holds the findings of the platform-independent checks, and
-/// status conditions that only repeat one of those are left out.
+/// status conditions that only repeat one of those are left out. Without a `client`, nothing is read beyond `snapshot`.
 pub(crate) async fn examine(
-    client: &Client,
+    client: Option<&Client>,
     snapshot: &NamespaceSnapshot,
     answers: &Answers,
     shared: &[Finding],
@@ -108,9 +108,12 @@ fn notes(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (ObjectRef, Findi
         })
 }
 
-async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
+async fn examine_namespace(client: Option<&Client>, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
     let namespace = snapshot.manifests.namespace.as_str();
     let subject = || Subject::Namespace(snapshot.manifests.namespace.clone());
+    let Some(client) = client else {
+        return Vec::from_iter(keys_unprotected(snapshot, subject()));
+    };
     let advice = warnings::advice(namespace);
     let operator = match warnings::operator(client, namespace).await {
         OperatorStatus::Leading => None,

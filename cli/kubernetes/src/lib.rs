@@ -11,10 +11,12 @@
 //! - `snapshot` reads objects from the API server, and `index` extracts their nodeIDs, accounts and declared changes.
 //!   `extras` reads what only the web console needs.
 //! - `tunnels` keeps port-forwards open, over which `reports` queries nodes and `agents` queries bridge agents.
+//! - `shared_console` runs the shared web console in its pod, and `token_use` decides when that presents its token.
 //! - `apply` applies manifests, and `exec` runs the node's program in its pod.
 //! - `doctor` adds the checks of Kubernetes resources, and `warnings` detects a missing operator.
 //! - `why`, `backup`, `bundle`, `logs` and `sdk` implement the commands of those names. `why` and the backup of keys
 //!   exist only in this program.
+//! - `shared_console` runs in the pod of a shared web console. It connects to nodes directly, and reads no Secret.
 //!
 //! # Access to the cluster
 //!
@@ -38,12 +40,14 @@ mod logs;
 mod program;
 mod reports;
 mod sdk;
+mod shared_console;
 mod snapshot;
 #[cfg(test)]
 mod status_tests;
 mod target;
 #[cfg(test)]
 mod testing;
+mod token_use;
 mod tunnels;
 mod warnings;
 mod why;

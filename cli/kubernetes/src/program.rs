@@ -14,7 +14,7 @@ use crate::backend::{ClusterBackend, Purpose};
 use crate::cluster::Cluster;
 use crate::target::Target;
 use crate::why::{self, WhyArgs};
-use crate::{backup, bundle, logs, sdk};
+use crate::{backup, bundle, logs, sdk, shared_console};
 
 /// Manage consortium ledgers on a Kubernetes cluster.
 #[derive(Parser)]
@@ -47,6 +47,9 @@ enum Command {
     Logs(LogsArgs),
     /// Serve the web console on this machine, with your rights on the cluster, and open it in a browser
     Web(althing_web::WebArgs),
+    /// Serve the shared web console; the operator runs this in its pod
+    #[command(hide = true)]
+    SharedConsole,
     /// Copy the certificates, key and config.toml that FISCO's SDKs connect with, to a folder or another namespace
     Sdk(sdk::Options),
     /// Export, inspect, compare and import bundles: the public facts that agencies exchange
@@ -73,6 +76,7 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
             let backend = ClusterBackend::connect(target, Purpose::Web).await?;
             return althing_web::serve(StatusClient::new(Arc::new(backend)), args, target.selectors()).await;
         }
+        Command::SharedConsole => return Box::pin(shared_console::run()).await,
         Command::Why(args) => why::run(target, args, output).await,
         Command::Logs(args) => logs::run(target, args).await,
         Command::Backup(options) => backup::backup(target, options, output).await,

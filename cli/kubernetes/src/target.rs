@@ -94,7 +94,7 @@ impl Target {
             context: self.context.clone(),
             ..KubeConfigOptions::default()
         };
-        let mut config = match &self.kubeconfig {
+        let config = match &self.kubeconfig {
             Some(file) => {
                 let kubeconfig = Kubeconfig::read_from(file).with_context(|| format!("read {}", file.display()))?;
                 Config::from_custom_kubeconfig(kubeconfig, &options).await
@@ -102,15 +102,27 @@ impl Target {
             None => Config::from_kubeconfig(&options).await,
         }
         .context("find the cluster; name it by --kubeconfig, --context or KUBECONFIG")?;
-        config.connect_timeout = Some(CONNECT_TIMEOUT);
-        config.read_timeout = read_timeout;
-        config.default_retry = false;
         let scope = match (&self.namespace, self.all_namespaces) {
             (_, true) => Scope::All,
             (Some(name), false) => Scope::Namespace(name.clone()),
             (None, false) => Scope::Namespace(config.default_namespace.clone()),
         };
-        althing_kubernetes::tls_provider::install();
-        Ok((Client::try_from(config).context("make a client")?, scope))
+        Ok((client(config, read_timeout)?, scope))
     }
+}
+
+/// Builds a Kubernetes client with the ServiceAccount of the pod in which this program runs, and returns it with the
+/// pod's namespace.
+pub(crate) fn connect_in_pod() -> anyhow::Result<(Client, Namespace)> {
+    let config = Config::incluster().context("read the pod's ServiceAccount")?;
+    let namespace = Namespace::new(config.default_namespace.clone())?;
+    Ok((client(config, Some(READ_TIMEOUT))?, namespace))
+}
+
+fn client(mut config: Config, read_timeout: Option<Duration>) -> anyhow::Result<Client> {
+    config.connect_timeout = Some(CONNECT_TIMEOUT);
+    config.read_timeout = read_timeout;
+    config.default_retry = false;
+    althing_kubernetes::tls_provider::install();
+    Client::try_from(config).context("make a client")
 }

@@ -1,4 +1,6 @@
 //! HTTP connections to nodes by port-forward, which needs no access to the pod network. They stay open for further requests.
+//!
+//! A program that runs in the cluster connects to the pods directly instead.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -16,6 +18,7 @@ use kube::client::UpgradeConnectionError;
 use kube::{Api, Client};
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
 
 use crate::snapshot::describe_api_error;
 
@@ -23,17 +26,20 @@ use crate::snapshot::describe_api_error;
 const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The maximum number of idle connections that are kept open to one listener of a pod.
 const IDLE_MAX: usize = 4;
+/// The same for direct connections, which serve many people at once.
+const DIRECT_IDLE_MAX: usize = 32;
 /// How long no new port-forward to a pod is attempted after the API server has forbidden one. Each attempt would add an
 /// entry to the server's audit log.
 const REFUSAL_AGE_MAX: Duration = Duration::from_secs(30);
 
-/// The listener of a node that a connection goes to, and whether the connection presents the administrator's
-/// certificate.
+/// The listener of a node that a connection goes to, and the credential that the connection presents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Endpoint {
     Metrics,
     Rpc,
     RpcAsAdmin,
+    /// The RPC listener, with the token of the shared web console.
+    RpcWithToken,
 }
 
 /// A value that identifies the pod to port-forward to: either a node's name, or a pod name as a string.
@@ -56,18 +62,24 @@ impl InPod for String {
 /// A pool of port-forwarded HTTP connections to the nodes and bridge agents of one namespace.
 pub(crate) struct Tunnels {
     pods: Api<Pod>,
+    is_direct: bool,
     idle: Mutex<BTreeMap<(String, Endpoint), Vec<Connection>>>,
     refused: Mutex<BTreeMap<String, Instant>>,
 }
 
-/// A guard that keeps a port-forward open, and aborts it when dropped.
-pub(crate) struct Forward(Portforwarder);
+/// A guard that keeps a port-forward open, and aborts it when dropped. A direct connection has none.
+pub(crate) struct Forward(Option<Portforwarder>);
 
 impl Drop for Forward {
     fn drop(&mut self) {
-        self.0.abort();
+        self.0.iter().for_each(Portforwarder::abort);
     }
 }
+
+/// A connection to a port of a pod.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 /// The reason why a request to a pod failed.
 #[derive(Debug)]
@@ -114,9 +126,28 @@ impl Tunnels {
     pub(crate) fn new(client: &Client, namespace: &str) -> Self {
         Self {
             pods: Api::namespaced(client.clone(), namespace),
+            is_direct: false,
             idle: Mutex::default(),
             refused: Mutex::default(),
         }
+    }
+
+    /// Creates a pool that connects to the addresses of pods, which needs no right but to read them.
+    pub(crate) fn direct(client: &Client, namespace: &str) -> Self {
+        Self {
+            is_direct: true,
+            ..Self::new(client, namespace)
+        }
+    }
+
+    async fn connect(&self, pod: &str, port: u16) -> Result<TcpStream, Unreachable> {
+        let found = self.pods.get(pod).await;
+        let found = found.map_err(|error| Unreachable::NoTunnel(describe_api_error(&error)))?;
+        let address = found.status.and_then(|status| status.pod_ip);
+        let address = address.ok_or_else(|| Unreachable::Stopped("its pod has no address".to_owned()))?;
+        let stream = TcpStream::connect((address, port)).await.map_err(no_answer)?;
+        stream.set_nodelay(true).map_err(no_answer)?;
+        Ok(stream)
     }
 
     /// Opens a port-forward to `port` of a pod, and returns its guard and its stream. `timeout` is the time limit of
@@ -126,7 +157,10 @@ impl Tunnels {
         node: &dyn InPod,
         port: u16,
         timeout: Duration,
-    ) -> Result<(Forward, impl AsyncRead + AsyncWrite + Unpin + Send + use<>), Unreachable> {
+    ) -> Result<(Forward, Box<dyn Stream>), Unreachable> {
+        if self.is_direct {
+            return Ok((Forward(None), Box::new(self.connect(&node.pod(), port).await?)));
+        }
         let forbidden = || Unreachable::Forbidden(Gap::PortForward.to_string());
         let refused = || self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         let pod = node.pod();
@@ -144,7 +178,7 @@ impl Tunnels {
             )));
         };
         let mut forward = match opened {
-            Ok(forwarder) => Forward(forwarder),
+            Ok(forwarder) => Forward(Some(forwarder)),
             Err(error) if is_forbidden(&error) => {
                 refused().insert(pod, Instant::now());
                 return Err(forbidden());
@@ -156,8 +190,8 @@ impl Tunnels {
                 )));
             }
         };
-        match forward.0.take_stream(port) {
-            Some(stream) => Ok((forward, stream)),
+        match forward.0.as_mut().and_then(|it| it.take_stream(port)) {
+            Some(stream) => Ok((forward, Box::new(stream))),
             None => Err(Unreachable::NoTunnel("the port is not forwarded".to_owned())),
         }
     }
@@ -192,7 +226,7 @@ impl Tunnels {
         let mut idle = idle();
         let kept = idle.entry(key).or_default();
         kept.push(connection);
-        kept.truncate(IDLE_MAX);
+        kept.truncate(if self.is_direct { DIRECT_IDLE_MAX } else { IDLE_MAX });
         Ok(text)
     }
 }

@@ -38,9 +38,11 @@ mod words;
 /// The decoders for contract calls, events and error codes that the web console shares with this console.
 pub mod decoding {
     pub use super::abi::{
-        Decoded, Field, Fit, HASH_PROBE, Interface, Log, ReadFunction, hashes, revert_reason, system_contract,
-        system_contracts,
+        Decoded, Field, Fit, HASH_PROBE, Interface, Log, ReadFunction, TokenStandard, hashes, revert_reason,
+        system_contract, system_contracts,
     };
+    pub use althing_crypto::HashFn;
+
     pub use super::codes::meaning as code_meaning;
     pub use super::escape::plain;
 }

@@ -4,6 +4,7 @@
 
 mod backup;
 pub(crate) mod bridge;
+mod causes;
 mod encryption;
 mod finding;
 mod group;
@@ -28,6 +29,7 @@ use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::terminal::wrap::COLUMNS;
 
+pub use causes::{RootCause, by_cause};
 pub use finding::{Finding, UP};
 pub use location::{Location, Subject};
 pub use symptom::Symptom;

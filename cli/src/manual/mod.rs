@@ -133,6 +133,7 @@ pub fn faults<P: Parser>(platform: Platform) -> Vec<String> {
         open.extend(
             command
                 .get_subcommands()
+                .filter(|it| !it.is_hide_set())
                 .map(|it| (format!("{path}{} ", it.get_name()), it)),
         );
         if command.has_subcommands() {

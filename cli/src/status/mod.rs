@@ -23,6 +23,7 @@ mod model;
 mod object;
 mod observation;
 pub mod render;
+mod restrict;
 #[cfg(test)]
 mod tests;
 

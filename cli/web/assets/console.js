@@ -120,7 +120,17 @@ function listen() {
     mark(true);
     refresh();
   };
-  events.onerror = end;
+  events.onerror = root.hasAttribute('data-shared') ? reconnect : end;
+}
+
+// Proxies in front of a shared console close long connections. Its address cannot change hands, so it may be asked again.
+async function reconnect() {
+  events.close();
+  mark(false);
+  await new Promise((resolve) => setTimeout(resolve, 2000));
+  const response = await fetch('/session').catch(() => null);
+  if (response?.status === 401) end();
+  else listen();
 }
 document.addEventListener('DOMContentLoaded', listen);
 document.addEventListener('visibilitychange', listen);
@@ -130,7 +140,7 @@ let shown = location.pathname + location.search;
 addEventListener('popstate', () => shown === location.pathname + location.search || location.reload());
 document.addEventListener('submit', async (event) => {
   const form = event.target;
-  if (form.getAttribute('method') !== 'post') return;
+  if (form.getAttribute('method') !== 'post' || form.hasAttribute('data-plain')) return;
   event.preventDefault();
   if (root.dataset.busy) return;
   const body = new URLSearchParams(new FormData(form, event.submitter));

@@ -1,6 +1,6 @@
 
 // The page of a bridge sends through the browser's wallet (EIP-1193). The server makes all calldata and all sentences: see
-// src/bridges/plan.rs. This file is served as the second part of console.js.
+// src/bridges/plan.rs. A group's page Connect adds the group to the wallet. This file is served as the second part of console.js.
 
 const byId = (id) => document.getElementById(id);
 const wallets = new Map();
@@ -134,6 +134,16 @@ async function withWallet(work) {
   }
 }
 
+async function addNetwork(network) {
+  if (!wallet()) return say('warning', words().noWallet);
+  try {
+    await ask('wallet_addEthereumChain', network);
+    say('good', words().added);
+  } catch (error) {
+    say(error.code === 4001 ? 'neutral' : 'bad', `${words().failed} ${error.message}`);
+  }
+}
+
 document.addEventListener('submit', (event) => {
   const form = event.target;
   if (form !== byId('transfer') || !wallet()) return;
@@ -147,6 +157,8 @@ document.addEventListener('submit', (event) => {
 });
 
 document.addEventListener('click', ({ target }) => {
+  const network = target.closest('#add-network')?.dataset.network;
+  if (network) addNetwork(JSON.parse(network));
   if (target.closest('#connect')) withWallet(() => {});
   const plan = target.closest('.deliver')?.dataset.plan;
   if (plan) withWallet((account) => follow(account, JSON.parse(plan)));

@@ -1,7 +1,7 @@
 //! Parses and builds the URLs of the web console. A page's URL holds its entire state, so a link shows another user the
 //! same view.
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
 use std::str::FromStr;
 
 /// The decoded name-value pairs of a URL's query string or of a posted form, in their original order.
@@ -58,15 +58,26 @@ impl Address {
     /// Returns this URL with the query parameter `name` set to `value`, or removed if `value` is `None`. The result is
     /// always a path on this server, so it is safe as a redirect target.
     pub fn with(&self, name: &str, value: Option<&str>) -> String {
+        let mut changed = self.clone();
+        changed.query.0.retain(|(it, _)| it != name);
+        changed
+            .query
+            .0
+            .extend(value.map(|value| (name.to_owned(), value.to_owned())));
+        changed.to_string()
+    }
+}
+
+/// Writes the path and the query. The result is always a path on this server.
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let segments: Vec<String> = self.segments.iter().map(|it| encode(it)).collect();
-        let kept = self.query.0.iter().filter(|(it, _)| it != name);
-        let fields = kept.map(|(name, value)| (name.as_str(), value.as_str()));
-        let mut text = format!("/{}", segments.join("/"));
-        for (position, (name, value)) in fields.chain(value.map(|value| (name, value))).enumerate() {
+        write!(f, "/{}", segments.join("/"))?;
+        for (position, (name, value)) in self.query.0.iter().enumerate() {
             let mark = if position == 0 { '?' } else { '&' };
-            let _ = write!(text, "{mark}{}={}", encode(name), encode(value));
+            write!(f, "{mark}{}={}", encode(name), encode(value))?;
         }
-        text
+        Ok(())
     }
 }
 

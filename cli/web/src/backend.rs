@@ -3,6 +3,8 @@
 //! The underlying connection may present an administrator's credentials, so only an allow-list of read-only JSON-RPC
 //! methods is let through.
 
+use std::sync::Arc;
+
 use althing_cli::backend::{AbiFile, Access};
 use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_client::jsonrpc;
@@ -19,6 +21,7 @@ const READING: &[&str] = &[
     "debug_traceTransaction",
     "eth_blockNumber",
     "eth_call",
+    "eth_chainId",
     "eth_getBalance",
     "eth_getBlockByHash",
     "eth_getBlockByNumber",
@@ -42,15 +45,17 @@ const READING: &[&str] = &[
 ];
 
 /// The client through which pages make read-only JSON-RPC calls to a namespace's nodes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Backend {
-    client: StatusClient,
+    client: Arc<StatusClient>,
 }
 
 impl Backend {
     /// Creates a backend that reaches the nodes through the given status client.
-    pub const fn new(client: StatusClient) -> Self {
-        Self { client }
+    pub fn new(client: StatusClient) -> Self {
+        Self {
+            client: Arc::new(client),
+        }
     }
 
     /// Sends a JSON-RPC request or batch to the node that the status selects for reading `group`, and returns the whole
@@ -105,7 +110,7 @@ impl Backend {
 
     /// Returns the unrestricted status client, for polling the status and submitting votes. Pages read chain data
     /// through [`Self::read`] instead.
-    pub const fn client(&self) -> &StatusClient {
+    pub fn client(&self) -> &StatusClient {
         &self.client
     }
 }

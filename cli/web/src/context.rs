@@ -1,6 +1,6 @@
 //! The input from which every page is rendered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use althing_cli::status::{GroupState, NamespaceStatus};
@@ -26,6 +26,19 @@ pub struct Context {
     /// The command-line options, with their values, that selected the state directory or the cluster. Commands shown on
     /// pages repeat them.
     pub selectors: Vec<String>,
+    /// The person who has signed in to a shared console. `status` and `recent` hold only what this person may see.
+    pub viewer: Option<Viewer>,
+}
+
+/// A person who has signed in to a shared console.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Viewer {
+    /// The name to show to the person.
+    pub name: String,
+    /// The person's unique name at the provider (claim `sub`).
+    pub subject: String,
+    /// The groups that the person may see, or `None` for the whole namespace.
+    pub groups: Option<BTreeSet<GroupId>>,
 }
 
 impl Context {
@@ -39,7 +52,13 @@ impl Context {
             now: Timestamp::constant(1_798_761_600, 0),
             zone: TimeZone::UTC,
             selectors: vec![],
+            viewer: None,
         }
+    }
+
+    /// Returns whether `status` describes the whole namespace, and not only some of its groups.
+    pub fn is_unrestricted(&self) -> bool {
+        self.viewer.as_ref().is_none_or(|viewer| viewer.groups.is_none())
     }
 
     /// Returns the language of the request, which [`t!`](crate::t) uses to select a translation.

@@ -1,6 +1,7 @@
 //! The web console that `althing web` and `kubectl althing web` serve.
 //!
-//! The server listens on loopback and acts with the user's own credentials. It renders HTML on the server from the
+//! The server listens on loopback and acts with the user's own credentials. On a cluster, the operator can also run it as a
+//! read-only *shared console*, to which people sign in (ADR 0107). It renders HTML on the server from the
 //! namespace status that `althing-cli` collects. A page is a function of a `Context`: that status, the recent blocks,
 //! the URL and the language (ADR 0082). When the status changes, a server-sent event makes the browser fetch its page
 //! again and patch it in place.
@@ -26,8 +27,10 @@
 //!
 //! # Shared components
 //!
+//! - `ledger` reads blocks, transactions and events from the nodes.
 //! - `layout` renders the frame around every page, and `ui` the components within it.
 //! - `states`, `findings` and `change` describe health, diagnosed problems and governance changes.
+//! - `wallet` describes a group to a browser wallet.
 //! - `words` selects between English and Chinese.
 //!
 //! The styles and scripts are in the crate's `assets` folder.
@@ -44,6 +47,7 @@ mod findings;
 mod forms;
 mod history;
 mod layout;
+mod ledger;
 mod network;
 mod overview;
 pub mod page;
@@ -53,8 +57,9 @@ mod server;
 pub mod states;
 mod tolerance;
 pub mod ui;
+mod wallet;
 pub mod words;
 
 pub use backend::Backend;
 pub use context::Context;
-pub use server::{WebArgs, serve};
+pub use server::{WebArgs, serve, serve_shared};

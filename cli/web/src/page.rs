@@ -1,6 +1,7 @@
 //! The values that route handlers return. `layout` wraps a [`Page`] in the HTML frame that all pages share.
 
 use axum::http::StatusCode;
+use futures::stream::BoxStream;
 use maud::{Markup, html};
 
 /// The entry of the navigation bar that is highlighted for a page.
@@ -90,7 +91,6 @@ impl Page {
 }
 
 /// A route handler's response to a request. If a handler returns an error instead, the server renders an error page.
-#[derive(Clone, Debug)]
 pub enum Answer {
     Page(Box<Page>),
     /// Redirects the browser to the given path on this server.
@@ -99,6 +99,12 @@ pub enum Answer {
     Download {
         name: String,
         text: String,
+    },
+    /// Sends a file that is produced while the browser receives it.
+    Stream {
+        name: String,
+        media_type: &'static str,
+        chunks: BoxStream<'static, Vec<u8>>,
     },
     /// Responds with the 404 page, because no page has the requested URL.
     NotFound,

@@ -4,6 +4,7 @@
 use crate::address::Fields;
 use crate::backend::Backend;
 use crate::context::Context;
+use crate::layout::troubles;
 use crate::page::Answer;
 use crate::{approvals, bridges, certificates, forms, history, network, overview};
 
@@ -19,7 +20,8 @@ pub(crate) async fn get(cx: &Context, backend: &Backend, memory: &crate::explore
         // Votes and forms
         ["approvals", ..] => approvals::route(cx),
         ["history"] => history::route(cx, backend).await?,
-        ["make", ..] => forms::route(cx)?,
+        ["make", ..] if cx.is_unrestricted() => forms::route(cx)?,
+        ["make", ..] => troubles::needs_all_groups(cx).into(),
         _ => Answer::NotFound,
     })
 }

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup::ConsortiumBackup;
+use super::console::Console;
 use super::template::Template;
 
 /// The message that refuses a direct switch between `spec.registrar.managed` and `spec.registrar.secretName`.
@@ -96,6 +97,10 @@ pub struct ConsortiumSpec {
     /// change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
+    /// Runs a read-only web console for the whole namespace, to which people sign in with OpenID Connect. Only one
+    /// Consortium of a namespace may have it. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<Console>,
 }
 
 /// The set of cryptographic algorithms that a consortium uses.

@@ -11,6 +11,7 @@ mod agency;
 mod backup;
 mod bridge;
 mod common;
+mod console;
 mod consortium;
 mod encryption;
 mod genesis_account;
@@ -37,6 +38,7 @@ pub use bridge::{
     BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,
 };
 pub use common::{Attestation, DeletionPolicy, FactSource};
+pub use console::{Console, ConsoleGrant, ConsoleIngress, ConsoleProvider, ConsoleRoute};
 pub use consortium::{
     Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus, ManagedRegistrar,
     REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,

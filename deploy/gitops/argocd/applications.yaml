@@ -75,6 +75,7 @@ spec:
         - localhost/althing/operator=registry.example.com/althing/operator:0.1.0
         - localhost/althing/node=registry.example.com/althing/node:0.1.0
         - localhost/althing/bridge=registry.example.com/althing/bridge:0.1.0
+        - localhost/althing/console=registry.example.com/althing/console:0.1.0
   destination:
     server: https://kubernetes.default.svc
     namespace: althing-system

@@ -50,6 +50,7 @@ spec:
     - {name: localhost/althing/operator, newName: registry.example.com/althing/operator, newTag: 0.1.0}
     - {name: localhost/althing/node, newName: registry.example.com/althing/node, newTag: 0.1.0}
     - {name: localhost/althing/bridge, newName: registry.example.com/althing/bridge, newTag: 0.1.0}
+    - {name: localhost/althing/console, newName: registry.example.com/althing/console, newTag: 0.1.0}
 ---
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization

@@ -51,6 +51,8 @@ spec:
               value: localhost/althing/node:0.1.0
             - name: ALTHING_BRIDGE_IMAGE
               value: localhost/althing/bridge:0.1.0
+            - name: ALTHING_CONSOLE_IMAGE
+              value: localhost/althing/console:0.1.0
             - name: ALTHING_CLUSTER_DOMAIN
               value: cluster.local
             - name: ALTHING_LEADER_ELECTION

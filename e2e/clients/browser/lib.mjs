@@ -8,7 +8,7 @@ import { pages } from './pages.mjs';
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 const PATIENCE_MS = Number(process.env.ALTHING_PATIENCE_MS ?? 180_000);
 // Names that Chinese texts write in Latin letters too.
-const NAMES = `Althing FISCO BCOS Kubernetes PBFT Raft Aura YAML JSON ABI CNS RPC TLS SDK SM EVM ID nodeID CA Gas gas Git
+const NAMES = `Althing FISCO BCOS Kubernetes PBFT Raft Aura YAML JSON CSV Cookie ABI CNS RPC TLS SDK SM EVM ID nodeID CA Gas gas Git
   Solidity Foundry Hardhat ConfigMap Secret Pod UTC ms wei`.split(/\s+/);
 
 function executable() {
@@ -17,24 +17,35 @@ function executable() {
   return found;
 }
 
-/** Opens the address that `althing web` printed. `faults` collects requests to other hosts, policy violations and errors. */
-export async function enter(address, options = {}) {
-  const browser = await chromium.launch({
+/** Starts Chromium, in which every host below `.example` is this machine. */
+export function launch() {
+  return chromium.launch({
     executablePath: executable(),
     args: ['--disable-gpu', '--disable-quic', '--no-proxy-server', '--host-resolver-rules=MAP *.example 127.0.0.1'],
   });
-  const { origin } = new URL(address);
-  const context = await browser.newContext({ baseURL: origin, locale: 'en', viewport: { width: 1440, height: 900 }, ...options });
+}
+
+/** Opens a page with cookies of its own. `faults` collects requests to hosts outside `origins`, policy violations and errors. */
+export async function watchedPage(browser, origins, options = {}) {
+  const context = await browser.newContext({ baseURL: origins[0], locale: 'en', viewport: { width: 1440, height: 900 }, ...options });
   context.setDefaultTimeout(PATIENCE_MS);
   const page = await context.newPage();
   const faults = [];
-  page.on('request', (it) => new URL(it.url()).origin === origin || faults.push(`a request to ${it.url()}`));
+  page.on('request', (it) => origins.includes(new URL(it.url()).origin) || faults.push(`a request to ${it.url()}`));
   page.on('response', (it) => it.ok() || !it.url().includes('/assets/') || faults.push(`${it.status()} for ${it.url()}`));
   page.on('pageerror', (error) => faults.push(`${page.url()}: ${error.stack}`));
   // Chromium reports violations of the content policy here, and also every status such as 404, which pages use on purpose.
   page.on('console', (it) => {
     if (it.type() === 'error' && !it.text().startsWith('Failed to load resource')) faults.push(`${page.url()}: ${it.text()}`);
   });
+  return { context, page, faults };
+}
+
+/** Opens the address that `althing web` printed. */
+export async function enter(address, options = {}) {
+  const browser = await launch();
+  const { origin } = new URL(address);
+  const { context, page, faults } = await watchedPage(browser, [origin], options);
   await page.goto(address, { waitUntil: 'commit' });
   await page.waitForSelector('#main');
   await page.waitForLoadState();
@@ -81,9 +92,11 @@ function englishWords(names) {
   return [...new Set(words)].filter((word) => !names.includes(word));
 }
 
-/** The faults of one page: findings of axe-core, English on the Chinese page, and content wider than the window. */
+/** The faults of one page: findings of axe-core, English on the Chinese page, and content wider than the window.
+ *  If ALTHING_PICTURES names a folder, it also gets pictures of the page. */
 export async function examine(page, path, name = path) {
   const found = [];
+  if (process.env.ALTHING_PICTURES) await photograph(page, path, name.replace(/\W+/g, '_').slice(-60), process.env.ALTHING_PICTURES);
   for await (const { language, width, theme, variant } of variants(page, path)) {
     const note = (text) => found.push(`${name} (${variant}): ${text}`);
     const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
@@ -99,6 +112,12 @@ export async function examine(page, path, name = path) {
     for (const { id, nodes } of violations) note(`${id}: ${nodes[0].html.slice(0, 200)} ${nodes[0].failureSummary}`);
   }
   return found;
+}
+
+/** Clicks a link that downloads a file, and returns the file's text. */
+export async function download(page, selector) {
+  const [file] = await Promise.all([page.waitForEvent('download'), page.click(selector)]);
+  return readFileSync(await file.path(), 'utf8');
 }
 
 /** Writes NAME-LANGUAGE-THEME-WIDTH.png of one page. */

@@ -19,6 +19,9 @@ export const pages = [
   { name: 'events', path: '/groups/1/accounts/0x0000000000000000000000000000000000001100?show=events' },
   { name: 'read', path: '/groups/1/accounts/0x0000000000000000000000000000000000001008?show=read&function=queryThreshold()' },
   { name: 'tables', path: '/groups/1/tables' },
+  { name: 'all-events', path: '/groups/1/events' },
+  { name: 'permissions', path: '/groups/1/permissions' },
+  { name: 'connect', path: '/groups/1/connect' },
   { name: 'search', path: '/search?q=node' },
 
   // Votes and forms

@@ -41,6 +41,9 @@ around:
     backup: {target: {s3: {bucket: ledgers}, credentialsSecretName: nothing}, recipients: [age1nobody]}
     backup.target.azure: {account: bank, container: ledgers}
     backup.target.gcs: {bucket: ledgers}
+    console: {url: "https://console.example", provider: {url: "https://login.invalid", clientId: althing}, grants: [&seen {claim: groups, value: auditors}]}
+    "console.grants[]": *seen
+    console.httpRoute: {gateway: public}
     "registrar.admit[]": {agency: agency-b, csrFingerprint: &fingerprint aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
     revocations: {sequence: 1}
     trust: {certificates: []}
@@ -106,6 +109,23 @@ values:
     withdrawalFee.flat: {usual: "5"}
   Consortium:
     backup.recipients: {wrong: [age1nobody]}
+    console.url: {usual: "https://ledger.bank.example", wrong: "http://ledger.bank.example"}
+    console.rpcUrl: {usual: "https://rpc.bank.example"}
+    console.provider.url: {usual: "https://login.bank.example", wrong: "http://login.bank.example"}
+    console.provider.clientId: {usual: ledger}
+    console.provider.clientSecretName: {wrong: nothing}
+    console.provider.caCertificates: {wrong: "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"}
+    console.provider.scopes: {usual: [profile, groups]}
+    "console.grants[].claim": {usual: realm_access.roles}
+    "console.grants[].value": {usual: traders}
+    "console.grants[].groups": {usual: [group-1], wrong: [nothing]}
+    console.ingress.className: {usual: nginx}
+    console.ingress.tlsSecretName: {usual: console-tls}
+    console.ingress.annotations: {usual: {cert-manager.io/cluster-issuer: bank}, wrong: {"no key": x}}
+    # The cluster of the tests has no Gateway API.
+    console.httpRoute.gateway: {wrong: public}
+    console.httpRoute.namespace: {wrong: gateways}
+    console.httpRoute.listener: {wrong: https}
     backup.schedule.every: {wrong: often, small: 1s, large: 366d}
     backup.schedule.fullEvery: {wrong: weekly, small: 1s, large: 366d}
     backup.schedule.keep: {small: 1, large: 1000}

@@ -206,6 +206,64 @@ async fn a_token_transfer_is_decoded_in_an_sm3_group() {
     transfer_is_decoded(Edition::Sm).await;
 }
 
+/// Runs a function of `auditing.mjs` on a new group.
+async fn audit(function: &str) {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(1, 1)).await.unwrap();
+    let mut browser = Browser::start(&consortium).await.unwrap();
+    let rpc = consortium.member(0).unwrap().rpc(1).unwrap();
+    let code = format!("await (await load('./auditing.mjs')).{function}({{ page, context, faults }}, args)");
+    browser.run(&code, json!(rpc.url())).await.unwrap();
+    browser.finish().await.unwrap();
+}
+
+#[tokio::test]
+async fn tokens_of_three_standards_are_decoded_without_abi_files() {
+    audit("tokensAreDecoded").await;
+}
+
+#[tokio::test]
+async fn lists_are_filtered_and_exported() {
+    audit("listsAreFilteredAndExported").await;
+}
+
+#[tokio::test]
+async fn permissions_are_shown_with_their_history() {
+    let _room = room::enter().await;
+    let mut desk = Desk::start(Edition::Standard).await;
+    desk.console(&["setSystemConfigByKey", "tx_count_limit", "900"]).await;
+    desk.console(&["grantOperator", BOB]).await;
+    desk.console(&["grantPermission", "send", "agency/agency-a"]).await;
+    desk.console(&["addPermittedAccounts", "send", BOB]).await;
+    let shown = "await page.goto('/groups/1/permissions'); return page.innerText('#in-force')";
+    // The console reads the group's state twice a second.
+    let deadline = std::time::Instant::now() + PATIENCE;
+    while !desk
+        .browser
+        .run(shown, json!([]))
+        .await
+        .unwrap()
+        .to_string()
+        .contains("agency/agency-a")
+    {
+        assert!(std::time::Instant::now() < deadline, "the permission is not shown");
+    }
+    desk.sees(&[
+        ("#in-force tr:has-text('agency/agency-a')", &BOB[..10]),
+        ("#in-force .facts", &BOB[..10]),
+        ("#changes tbody tr:first-child", "agency/agency-a"),
+        ("#genesis", "everybody"),
+    ])
+    .await;
+    assert_eq!(
+        desk.browser.count("#changes tbody tr").await.unwrap(),
+        2,
+        "the setting is no permission"
+    );
+    desk.browser.examine().await.unwrap();
+    desk.browser.finish().await.unwrap();
+}
+
 #[tokio::test]
 async fn names_events_reasons_and_rows_with_markup_are_text() {
     let _room = room::enter().await;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Body, Bytes};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONTENT_TYPE, HOST};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper::http::request::Builder;
 use hyper::{Method, Uri};
 pub use hyper::{Request, Response};
@@ -178,8 +178,18 @@ pub fn json_request(head: Builder, body: Option<&Value>) -> Result<Request<Full<
 pub struct Connection {
     sender: SendRequest<Full<Bytes>>,
     host: String,
+    token: Option<BearerToken>,
     /// The one task that reads and writes the stream. A `JoinSet` aborts it when dropped.
     driver: JoinSet<hyper::Result<()>>,
+}
+
+/// A source of bearer tokens. A token can expire while its connection is open.
+struct BearerToken(Box<dyn Fn() -> Option<String> + Send + Sync>);
+
+impl std::fmt::Debug for BearerToken {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("BearerToken(..)")
+    }
 }
 
 impl Connection {
@@ -199,13 +209,25 @@ impl Connection {
         Ok(Self {
             sender,
             host: host.to_owned(),
+            token: None,
             driver,
         })
     }
 
+    /// Makes each request present the bearer token that `current` returns at that moment, if any.
+    #[must_use]
+    pub fn with_token(mut self, current: impl Fn() -> Option<String> + Send + Sync + 'static) -> Self {
+        self.token = Some(BearerToken(Box::new(current)));
+        self
+    }
+
     /// Sends a POST of `body`, or a GET if there is none, and returns a response body of at most `limit` bytes.
     pub async fn send(&mut self, path: &str, body: Option<&Value>, limit: usize) -> Result<Vec<u8>, Error> {
-        let request = json_request(Request::builder().uri(path).header(HOST, &self.host), body)?;
+        let mut head = Request::builder().uri(path).header(HOST, &self.host);
+        if let Some(token) = self.token.as_ref().and_then(|BearerToken(current)| current()) {
+            head = head.header(AUTHORIZATION, format!("Bearer {token}"));
+        }
+        let request = json_request(head, body)?;
         let sent = async {
             self.sender.ready().await?;
             self.sender.send_request(request).await

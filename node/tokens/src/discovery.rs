@@ -7,28 +7,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_client::http::{Client, Limits, Request, json_request};
-use althing_client::tls;
 use althing_types::text::shortened;
-use althing_types::tokens::{Issuer, is_secure_url};
-use anyhow::{Context, ensure};
-use serde::Deserialize;
+use althing_types::tokens::Issuer;
+use anyhow::Context;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
 use crate::keys::KeySet;
+use crate::provider::Provider;
 
 /// The least time between the end of one fetch and the start of the next.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The interval of regular fetches. A key that the provider has withdrawn stays valid for at most so long.
 const REFRESH: Duration = Duration::from_secs(300);
-const LIMITS: Limits = Limits {
-    timeout: Duration::from_secs(5),
-    connect_timeout: None,
-    response_bytes_max: 256 << 10,
-};
 
 /// The keys of one provider. Dropping this value ends the task that fetches them.
 #[derive(Debug)]
@@ -109,37 +102,7 @@ async fn run(issuer: Issuer, state: watch::Sender<State>, wanted: Arc<Notify>, c
 }
 
 async fn fetch(issuer: &Issuer) -> anyhow::Result<KeySet> {
-    #[derive(Deserialize)]
-    struct Metadata {
-        issuer: String,
-        jwks_uri: String,
-    }
-    let authorities = issuer.ca_certificates.as_deref().unwrap_or_default();
-    let client = Client::new(tls::trusting(authorities).context("caCertificates")?, LIMITS);
-    let url = format!("{}/.well-known/openid-configuration", issuer.url.trim_end_matches('/'));
-    let metadata = get(&client, &url).await?;
-    let metadata: Metadata = serde_json::from_slice(&metadata).with_context(|| format!("read {url}"))?;
-    ensure!(
-        metadata.issuer == issuer.url,
-        "the provider calls itself {:?}; write its url exactly so",
-        shortened(&metadata.issuer, 200)
-    );
-    let url = metadata.jwks_uri;
-    ensure!(
-        url.starts_with("https://") || issuer.url.starts_with("http://"),
-        "the provider offers its keys without HTTPS"
-    );
-    KeySet::parse(&get(&client, &url).await?).with_context(|| format!("read {:?}", shortened(&url, 200)))
-}
-
-async fn get(client: &Client, url: &str) -> anyhow::Result<Vec<u8>> {
-    let shown = shortened(url, 200);
-    ensure!(
-        is_secure_url(url),
-        "{shown:?} is neither HTTPS nor on a loopback address"
-    );
-    let response = async { client.send(json_request(Request::builder().uri(url), None)?).await };
-    let response = response.await.with_context(|| format!("get {shown:?}"))?;
-    ensure!(response.status().is_success(), "get {shown:?}: {}", response.status());
-    Ok(response.into_body().into())
+    let provider = Provider::discover(issuer).await?;
+    let url = provider.endpoint("jwks_uri")?;
+    KeySet::parse(&provider.get(url).await?).with_context(|| format!("read {:?}", shortened(url, 200)))
 }

@@ -1,9 +1,10 @@
 //! Decides whether a token is accepted, and with which rights. The caller supplies the policy, the keys and the time.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_types::text::shortened;
-use althing_types::tokens::{Grant, Revocation, Rights, Role, TokenPolicy, is_name};
+use althing_types::tokens::{Grant, Revocation, Rights, Role, TokenPolicy, groups_of, is_name};
 use althing_types::{Address, GroupId};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -46,6 +47,11 @@ impl Bearer {
     /// Returns the highest role that the token gives in `group`, if any.
     pub fn role_in(&self, group: GroupId) -> Option<Role> {
         self.rights.iter().filter_map(|rights| rights.role_in(group)).max()
+    }
+
+    /// Returns the groups in which the token gives a role, or `None` for all groups.
+    pub fn groups(&self) -> Option<BTreeSet<GroupId>> {
+        groups_of(self.rights.iter())
     }
 }
 
@@ -201,7 +207,7 @@ impl<'a> Unverified<'a> {
     }
 }
 
-fn decode_part<T: DeserializeOwned>(part: Option<&str>) -> Result<T, Reason> {
+pub(crate) fn decode_part<T: DeserializeOwned>(part: Option<&str>) -> Result<T, Reason> {
     let json = part.and_then(|part| URL_SAFE_NO_PAD.decode(part).ok());
     json.and_then(|json| serde_json::from_slice(&json).ok())
         .ok_or(Reason::Malformed)

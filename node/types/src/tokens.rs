@@ -82,6 +82,11 @@ impl Rights {
     }
 }
 
+/// Returns the groups in which any of `rights` applies, or `None` for all groups.
+pub fn groups_of<'a>(mut rights: impl Iterator<Item = &'a Rights>) -> Option<BTreeSet<GroupId>> {
+    rights.try_fold(BTreeSet::new(), |all, rights| Some(&all | rights.groups.as_ref()?))
+}
+
 /// What the holder of a token may do in a group. Each role includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

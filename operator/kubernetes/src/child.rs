@@ -19,6 +19,8 @@ use crate::names;
 pub enum ChildKind {
     /// The service account that the pod of a node or bridge agent (relayer) runs as.
     ServiceAccount,
+    /// Lets the shared web console read the namespace.
+    RoleBinding,
     /// A stable network address for a node or a group.
     Service,
     /// A Secret with certificates. Private keys have separate Secrets, which are created once and never regenerated
@@ -32,27 +34,36 @@ pub enum ChildKind {
     NetworkPolicy,
     /// Controls whether a node's pod may be evicted.
     PodDisruptionBudget,
-    /// Runs the single pod of a node or bridge agent.
+    /// Publishes the shared web console.
+    Ingress,
+    /// Publishes the shared web console through the Gateway API, which a cluster may lack.
+    HttpRoute,
+    /// Runs the single pod of a node, a bridge agent or the shared web console.
     StatefulSet,
 }
 
 impl ChildKind {
     /// All kinds of generated objects, in the order in which they are applied.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 11] = [
         Self::ServiceAccount,
+        Self::RoleBinding,
         Self::Service,
         Self::Secret,
         Self::ConfigMap,
         Self::PersistentVolumeClaim,
         Self::NetworkPolicy,
         Self::PodDisruptionBudget,
+        Self::Ingress,
+        Self::HttpRoute,
         Self::StatefulSet,
     ];
 
     /// Returns the kind's API group, which is empty for the core group.
     pub const fn group(self) -> &'static str {
         match self {
-            Self::NetworkPolicy => "networking.k8s.io",
+            Self::RoleBinding => "rbac.authorization.k8s.io",
+            Self::NetworkPolicy | Self::Ingress => "networking.k8s.io",
+            Self::HttpRoute => "gateway.networking.k8s.io",
             Self::PodDisruptionBudget => "policy",
             Self::StatefulSet => "apps",
             _ => "",
@@ -67,7 +78,9 @@ impl ChildKind {
     /// Returns the value of the `apiVersion` field: `group/version`, or only the version for the core group.
     pub const fn api_version(self) -> &'static str {
         match self {
-            Self::NetworkPolicy => "networking.k8s.io/v1",
+            Self::RoleBinding => "rbac.authorization.k8s.io/v1",
+            Self::NetworkPolicy | Self::Ingress => "networking.k8s.io/v1",
+            Self::HttpRoute => "gateway.networking.k8s.io/v1",
             Self::PodDisruptionBudget => "policy/v1",
             Self::StatefulSet => "apps/v1",
             _ => "v1",
@@ -78,6 +91,9 @@ impl ChildKind {
     pub const fn kind(self) -> &'static str {
         match self {
             Self::ServiceAccount => "ServiceAccount",
+            Self::RoleBinding => "RoleBinding",
+            Self::Ingress => "Ingress",
+            Self::HttpRoute => "HTTPRoute",
             Self::Service => "Service",
             Self::Secret => "Secret",
             Self::ConfigMap => "ConfigMap",
@@ -92,6 +108,9 @@ impl ChildKind {
     pub const fn plural(self) -> &'static str {
         match self {
             Self::ServiceAccount => "serviceaccounts",
+            Self::RoleBinding => "rolebindings",
+            Self::Ingress => "ingresses",
+            Self::HttpRoute => "httproutes",
             Self::Service => "services",
             Self::Secret => "secrets",
             Self::ConfigMap => "configmaps",

@@ -37,6 +37,9 @@ pub struct RunArguments {
     /// The image of bridge agents. A change applies to all agents at once, because they keep no state.
     #[arg(long, env = "ALTHING_BRIDGE_IMAGE", default_value = concat!("localhost/althing/bridge:", env!("CARGO_PKG_VERSION")))]
     pub bridge_image: String,
+    /// The image of shared web consoles. A change applies to all of them at once.
+    #[arg(long, env = "ALTHING_CONSOLE_IMAGE", default_value = concat!("localhost/althing/console:", env!("CARGO_PKG_VERSION")))]
+    pub console_image: String,
     /// How many seconds one canary node runs a new image before a second node gets it. With 0, an upgrade also
     /// continues if the canary restarts.
     #[arg(long, env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]

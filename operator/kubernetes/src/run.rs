@@ -119,6 +119,7 @@ async fn work(
         metrics,
         settings: Settings {
             bridge_image: arguments.bridge_image.clone(),
+            console_image: arguments.console_image.clone(),
             node_image: arguments.node_image.clone(),
             allowed_images: arguments.images(),
             canary_period: jiff::SignedDuration::from_secs(arguments.canary_seconds.into()),

@@ -12,6 +12,8 @@ pub struct Settings {
     pub allowed_images: Vec<String>,
     /// The container image of bridge agents.
     pub bridge_image: String,
+    /// The container image of shared web consoles.
+    pub console_image: String,
     /// How long one canary node runs a new image before a second node gets it.
     pub canary_period: SignedDuration,
     /// The DNS domain of the cluster, such as `cluster.local`.

@@ -78,6 +78,7 @@ impl Fixture {
             settings: Settings {
                 assigned_ids: false,
                 bridge_image: "localhost/althing/bridge:0.1.0".to_owned(),
+                console_image: "localhost/althing/console:0.1.0".to_owned(),
                 allowed_images: vec![],
                 canary_period: jiff::SignedDuration::ZERO,
                 node_image: "localhost/althing/node:0.1.0".to_owned(),

@@ -141,6 +141,7 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
         .and_then(|it| it.spec.tokens.clone());
     let consortium = manifests.consortiums.get(object.name());
     let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
+    let console = consortium.and_then(|it| it.spec.console.clone());
     manifests
         .get_mut(object)?
         .restore_spec(observed.accepted.get(object)?)?;
@@ -155,6 +156,10 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     // Nor must the revocation of a token.
     if let ObjectRef::Agency(name) = object {
         manifests.agencies.get_mut(name)?.spec.tokens = tokens;
+    }
+    // Nor must the removal of a person from the shared web console.
+    if let ObjectRef::Consortium(name) = object {
+        manifests.consortiums.get_mut(name)?.spec.console = console;
     }
     // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
     if let ObjectRef::Consortium(name) = object {

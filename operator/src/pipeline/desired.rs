@@ -73,6 +73,7 @@ impl Outcomes {
             secrets: runtimes().filter_map(|run| self.secrets(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
             agents: self.agents(ctx),
+            console: crate::controller::console::desired(ctx),
             trust: self.trust(),
             bundles: BTreeMap::new(),
             accepted: accepted::accepted(ctx, self),

@@ -10,6 +10,7 @@ use althing_types::{backup, encryption};
 use serde::Serialize;
 
 use super::agent::URLS_FILE;
+use super::console::CLIENT_SECRET_FILE;
 
 const CONNECTION_FOLDER: &str = "store";
 
@@ -23,7 +24,8 @@ pub enum SecretLabel {
     User,
     /// The Node that uses the Secret, or its Agency, whose nodes may then all use it.
     UserOrAgency,
-    /// Only the Consortium that has `spec.backup`. Its backup pods and the nodes that use its target may then use it.
+    /// Only the Consortium that has `spec.backup` or `spec.console`. Its backup pods, the nodes that use its target, and
+    /// its console may then use it.
     Consortium,
 }
 
@@ -153,6 +155,20 @@ impl GivenSecret {
             ..secret(name, &[encryption::CA_FILE])
         });
         token.chain(authority).collect()
+    }
+
+    /// Describes the Secret `name` as the source of the shared web console's OpenID Connect client secret.
+    pub fn client_secret(name: &str) -> Self {
+        Self {
+            field: "spec.console.provider.clientSecretName",
+            name: name.to_owned(),
+            label: Some(SecretLabel::Consortium),
+            folder: "",
+            files: &[CLIENT_SECRET_FILE],
+            required_key: Some(CLIENT_SECRET_FILE),
+            // The console would otherwise take itself for a public client, which the provider explains poorly.
+            blocks_start: true,
+        }
     }
 
     /// Describes the Secret `name` as the source of a bridge's foreign endpoints.

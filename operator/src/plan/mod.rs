@@ -16,6 +16,7 @@
 pub mod agent;
 pub mod attestation;
 pub mod backup;
+pub mod console;
 pub mod cost;
 pub mod disruption;
 pub mod file;
@@ -113,6 +114,9 @@ pub struct Desired {
     /// directly and have no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub agents: agent::Agents,
+    /// The shared web console, if the namespace should have one. Like an agent, it has no entries in the plan's steps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub console: Option<console::Console>,
     /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first. In each entry, the
     /// certificate is followed by its issuers, which only applications may trust.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,

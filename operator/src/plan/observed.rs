@@ -75,10 +75,12 @@ pub struct Observed {
     /// For each Node and the ServiceAccount that it names or inherits but cannot use, a message with the cause and the remedy.
     pub account_faults: BTreeMap<(NodeName, GivenAccount), String>,
     /// The issuer of the cluster's ServiceAccount tokens, or why it cannot be read. It is `None` outside a cluster, and if no
-    /// Agency lists ServiceAccounts.
+    /// Agency lists ServiceAccounts and there is no shared web console.
     pub cluster_issuer: Option<Result<ClusterIssuer, String>>,
     /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
+    /// The reason why the pod of the shared web console does not run, if one is known.
+    pub console_problem: Option<PodProblem>,
     /// The process of each node that has been started, including processes that have since stopped.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
     /// The start time and crash history of each node's process.

@@ -81,7 +81,7 @@ pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyh
 
 /// Explains every unhealthy object in the namespace, and converts each explanation into a problem for `doctor`.
 pub(crate) async fn findings(
-    client: &Client,
+    client: Option<&Client>,
     snapshot: &NamespaceSnapshot,
     answers: &Answers,
 ) -> Vec<(Subject, Finding)> {
@@ -130,24 +130,23 @@ async fn examine(
     } else {
         reports::fetch_all(client, snapshot).await
     };
-    let explained = explain_all(client, snapshot, subjects, &answers).await;
+    let explained = explain_all(Some(client), snapshot, subjects, &answers).await;
     let status = (!answers.is_empty()).then(|| NamespaceStatus::of(&reports::observation(snapshot, answers)));
     (explained, status)
 }
 
 /// Explains each of `subjects`, using the nodes' `answers`. Related Secrets, volume claims and events are fetched only
-/// for unhealthy objects.
+/// for unhealthy objects, and only with a `client`.
 async fn explain_all(
-    client: &Client,
+    client: Option<&Client>,
     snapshot: &NamespaceSnapshot,
     subjects: &[Subject],
     answers: &Answers,
 ) -> Vec<Explanation> {
     let explained = subjects.iter().map(|subject| async move {
-        let related = if is_healthy(snapshot, subject) {
-            RelatedObjects::default()
-        } else {
-            evidence::fetch(client, snapshot, subject).await
+        let related = match client.filter(|_| !is_healthy(snapshot, subject)) {
+            Some(client) => evidence::fetch(client, snapshot, subject).await,
+            None => RelatedObjects::default(),
         };
         explain(snapshot, answers, &related, subject)
     });

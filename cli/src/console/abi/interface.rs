@@ -216,6 +216,12 @@ impl Interface {
         })
     }
 
+    /// Returns the first topic of each event with this name, under both hash functions.
+    pub fn topics(&self, name: &str) -> impl Iterator<Item = B256> {
+        let named = self.events.iter().filter(move |(_, (event, _))| event.name == name);
+        named.map(|((topic, _), _)| *topic)
+    }
+
     /// Returns the contract's `view` and `pure` functions, sorted by name.
     pub fn read_functions(&self) -> impl Iterator<Item = ReadFunction> {
         let input = |input: &Param| (plain(&input.name), plain(&input.selector_type()));

@@ -1,13 +1,14 @@
 //! Encodes and decodes contract calls with an ABI that is loaded at run time.
 //!
 //! `artifact` reads the files of compilers, `value` and `input` encode what the user typed, and `output` decodes
-//! results, events and revert reasons. `interface` and `system` provide indexed ABIs for the web console. An ABI may
+//! results, events and revert reasons. `interface`, `standard` and `system` provide indexed ABIs for the web console. An ABI may
 //! come from the chain, so it is treated as untrusted.
 
 mod artifact;
 mod input;
 mod interface;
 mod output;
+mod standard;
 mod system;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ pub(super) use input::{creation, invocation};
 pub use interface::{Decoded, Field, Fit, Interface, ReadFunction, revert_reason};
 pub use output::Log;
 pub(super) use output::{event, reason, returned};
+pub use standard::TokenStandard;
 pub use system::{system_contract, system_contracts};
 
 use alloy_dyn_abi::{DynSolType, Specifier};

@@ -185,7 +185,7 @@ fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
     }
     let found: Vec<_> = open
         .offers()
-        .filter_map(|it| Some((it.agency, open.blocker(cx, &it)?)))
+        .filter_map(|it| Some((it, open.blocker(cx, &it)?)))
         .collect();
     let own = cx.status.agencies.iter().filter(|it| it.is_own);
     let unseated = own.filter(|agency| open.offers().all(|it| *it.agency != agency.name));
@@ -209,13 +209,24 @@ fn blockers(cx: &Context, open: &Open<'_>) -> Markup {
         @if let Some(refusal) = refusal {
             (ui::callout(Tone::Bad, t!(cx, "The chain would refuse a vote", "链将拒绝此投票"), html! { p { (change::refusal(cx, refusal)) } }))
         }
-        @for (agency, _) in found.iter().filter(|(_, it)| matches!(it, VoteBlocker::NoRight)) {
+        @for (offer, _) in found.iter().filter(|(_, it)| matches!(it, VoteBlocker::NoRight)) {
+            @let agency = offer.agency;
             p.muted.small {
-                (t!(cx, "You may not read the governance key of {agency}, so you cannot vote as it.", "您无权读取 {agency} 的治理密钥，因此不能以其名义投票。"))
-                @if let Some(secret) = secret(*agency) {
-                    (t!(cx, " The cluster's administrator can give you this right: ", "集群管理员可以授予此权限：")) code { "get secret/" (secret) }
+                @if cx.viewer.is_some() {
+                    (t!(cx, "This console holds no key, so it cannot vote.", "此控制台不持有任何密钥，因此无法投票。"))
+                } @else {
+                    (t!(cx, "You may not read the governance key of {agency}, so you cannot vote as it.", "您无权读取 {agency} 的治理密钥，因此不能以其名义投票。"))
+                }
+                @if let Some(secret) = secret(agency) {
+                    (t!(cx, " The cluster's administrator can give you this right: ", "集群管理员可以授予此权限：")) code { "get secret/" (secret) } (t!(cx, ".", "。"))
+                }
+                @if offer.is_withdrawal {
+                    (t!(cx, " With the key of {agency}, this command takes its vote back:", "持有 {agency} 密钥的人员可用以下命令撤回投票："))
+                } @else {
+                    (t!(cx, " With the key of {agency}, this command casts its vote:", "持有 {agency} 密钥的人员可用以下命令投票："))
                 }
             }
+            (ui::command(cx, &open.command(cx, offer)))
         }
         @if !unseated.is_empty() {
             p.muted.small {

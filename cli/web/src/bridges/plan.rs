@@ -238,17 +238,11 @@ pub(super) fn balance(view: View<'_>, account: Address) -> Value {
 }
 
 /// Builds the JSON with which the wallet script selects the chain of `side`. It includes an RPC URL only for a group
-/// with an endpoint on this machine; a foreign chain's endpoints are secret and unknown to the web console.
+/// with a known endpoint; a foreign chain's endpoints are secret and unknown to the web console.
 fn chain(view: View<'_>, side: Side) -> Value {
     let id = view.chains[side].chain_id;
-    let name = view.chain_name(side);
     let hex = format!("{id:#x}");
-    let added = view.group(side).and_then(|it| it.endpoint.as_ref()).map(|endpoint| {
-        json!({
-            "chainId": hex, "chainName": format!("{} {name}", view.bridge.namespace), "rpcUrls": [endpoint],
-            "nativeCurrency": {"name": "Ether", "symbol": "ETH", "decimals": 18},
-        })
-    });
+    let added = view.group(side).and_then(|group| crate::wallet::network(group, id));
     let wrong = t!(
         view,
         "Your wallet is on another chain. Add or select the network with chain id {id} there, and try again.",

@@ -7,11 +7,12 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::chain::{Chain, Listing, inner_json};
 use super::known::{Memory, Source};
 use super::view::{ROWS, Tab, View, name, recipients, value, whole};
-use super::{events, read};
+use super::{balances, events, read};
 use crate::context::Context;
+use crate::ledger::chain::{Chain, Listing, inner_json};
+use crate::ledger::listing::ListFilter;
 use crate::page::Answer;
 use crate::t;
 use crate::ui::{self, Tone};
@@ -122,12 +123,14 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
         .address
         .query
         .get("show")
-        .filter(|it| !code.is_empty() && ["events", "read"].contains(it));
+        .filter(|it| *it == "tokens" || (!code.is_empty() && ["events", "read"].contains(it)));
     let mut listing = Listing::default();
     if shown.is_none() {
-        listing = chain
-            .list(Some(address), cx.address.query.parsed("before"), ROWS)
-            .await?;
+        let filter = ListFilter {
+            blocks: 0..u64::MAX,
+            account: Some(address),
+        };
+        listing = filter.list(chain, cx.address.query.parsed("before"), ROWS).await?;
     }
     let mentioned = [
         vec![address],
@@ -135,7 +138,8 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
         recipients(&listing.transactions),
     ]
     .concat();
-    let known = memory.identify(chain, mentioned).await?;
+    let candidates = Vec::from_iter(is_contract.then_some(address));
+    let known = memory.identify_with_tokens(chain, mentioned, candidates).await?;
     let view = View {
         cx,
         group: chain.group,
@@ -143,8 +147,9 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
     };
     let section = match shown {
         Some("events") => events::card(view, chain, address, head.saturating_to()).await?,
+        Some("tokens") => balances::card(cx, chain, memory, address, head.saturating_to()).await?,
         Some(_) => read::card(view, chain, address, known.interface(delegate.unwrap_or(address))).await?,
-        None => transactions(view, &listing),
+        None => transactions(view, address, &listing),
     };
 
     let mut facts = Vec::new();
@@ -158,6 +163,16 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
                 None => html! { span.muted { (t!(cx, "no agency that is known here", "不属于此处已知的机构")) } },
             },
         ));
+    }
+    if let Some(token) = known.tokens.get(&address) {
+        let description = html! {
+            span.row {
+                span.tag { (ui::name(&token.standard.interface().name)) }
+                (name(&token.name)) (name(&token.symbol))
+                a.button #transfers href=(view.transfers(address, token)) { (t!(cx, "Transfers", "转账记录")) }
+            }
+        };
+        facts.push((t!(cx, "Token", "代币"), description));
     }
     facts.extend(delegate.map(|delegate| (t!(cx, "Delegates to", "委托给"), view.account(delegate))));
     facts.push((
@@ -173,24 +188,28 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
     }
     let tabs = [
         (None, t!(cx, "Transactions", "交易")),
+        (Some("tokens"), t!(cx, "Tokens", "代币")),
         (Some("events"), t!(cx, "Events", "事件")),
         (Some("read"), t!(cx, "Read", "读取")),
     ];
-    let tabs = tabs.map(|(show, title)| {
-        let query = show.map(|show| format!("?show={show}")).unwrap_or_default();
-        (
-            html! { (title) },
-            view.href(format_args!("accounts/{address:#x}{query}")),
-            show == shown,
-        )
-    });
+    let tabs = tabs
+        .into_iter()
+        .take(if code.is_empty() { 2 } else { 4 })
+        .map(|(show, title)| {
+            let query = show.map(|show| format!("?show={show}")).unwrap_or_default();
+            (
+                html! { (title) },
+                view.href(format_args!("accounts/{address:#x}{query}")),
+                show == shown,
+            )
+        });
     let body = html! {
         @if is_contract { (view.skipped_files()) }
         div.halves {
             (ui::card("facts", t!(cx, "State", "状态"), ui::facts(facts)))
             (ui::card("rights", t!(cx, "Rights", "权限"), show_rights(view, &rights)))
         }
-        @if !code.is_empty() { (ui::tabs(&t!(cx, "Contract", "合约"), tabs)) }
+        (ui::tabs(&t!(cx, "Lists", "列表"), tabs))
         (section)
     };
     let (tab, title) = if is_contract {
@@ -204,7 +223,9 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
     let lead = html! {
         span.row { @if let Some(known_as) = known_as { span.tag #name { (name(known_as)) } } (whole(cx, &format!("{address:#x}"))) }
     };
-    Ok(view.detail(tab, title, body).lead(lead).into())
+    let page = view.detail(tab, title, body).lead(lead);
+    // Finding an account's tokens reads thousands of events.
+    Ok(if shown == Some("tokens") { page.still() } else { page }.into())
 }
 
 fn interface(view: View<'_>, address: Address) -> Markup {
@@ -225,6 +246,10 @@ fn interface(view: View<'_>, address: Address) -> Markup {
                 span.muted.small { (t!(view, "registered by ", "注册者 ")) } (view.account(*by))
             },
             None if system_contract(address).is_some() => (t!(view, "A contract of the ledger itself", "账本内置的系统合约")),
+            None if view.known.tokens.contains_key(&address) => {
+                (t!(view, "The token standard. For its other functions, ", "代币标准。如需其他函数，请"))
+                a href=(view.href("contracts#files")) { (t!(view, "add an ABI file", "添加 ABI 文件")) }
+            },
             None => {
                 a href=(view.href("contracts#files")) { (t!(view, "Unknown: add an ABI file", "未知：添加 ABI 文件")) }
                 (view.names_cut())
@@ -297,7 +322,7 @@ fn show_rights(view: View<'_>, rights: &Rights) -> Markup {
     }
 }
 
-fn transactions(view: View<'_>, listing: &Listing) -> Markup {
+fn transactions(view: View<'_>, account: Address, listing: &Listing) -> Markup {
     let indexed_from = listing.indexed_from.map(|from| from.saturating_to::<u64>());
     let reached = listing.next.map_or(1, |next| next.height);
     let aside = match indexed_from {
@@ -313,6 +338,8 @@ fn transactions(view: View<'_>, listing: &Listing) -> Markup {
     let body = html! {
         @if !listing.transactions.is_empty() {
             (view.transactions(&listing.transactions, false))
+        } @else if listing.is_pruned {
+            (view.pruned_transactions())
         } @else {
             @let title = match listing.next {
                 Some(_) => t!(view, "No transactions back to block {n}", "直到区块 {n} 都没有交易", n = number(reached)),
@@ -321,7 +348,7 @@ fn transactions(view: View<'_>, listing: &Listing) -> Markup {
             (ui::empty(title, html! { p { (t!(view, "Calls from other contracts are not listed.", "来自其他合约的调用不在此列。")) } }))
         }
         (view.older(listing.next))
-        @if indexed_from.is_none() {
+        @if indexed_from.is_none() && !listing.is_pruned {
             @let blocks = count(view.language(), 1_000, ["block", "blocks", "个区块"]);
             details #scan {
                 summary { (t!(view, "The index of accounts is off: a page searches at most {blocks}, this one back to block {n}", "账户索引未开启：每页最多搜索 {blocks}，本页搜索到区块 {n}", n = number(reached))) }
@@ -336,7 +363,7 @@ fn transactions(view: View<'_>, listing: &Listing) -> Markup {
     ui::card_with(
         "transactions",
         t!(view, "Transactions", "交易"),
-        html! { (aside) },
+        html! { span { (aside) } (view.filter_link(format_args!("transactions?account={account:#x}"))) },
         body,
     )
 }

@@ -5,11 +5,14 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::answers::Request;
-use super::chain::{Chain, Header, Listing, Position, quantity};
+use super::export::{self, Export, Source};
+use super::filter::{self, Filter};
 use super::known::{Known, Memory};
 use super::view::{ROWS, Tab, View, console_line, fitting, missing, moment, recipients, whole};
 use crate::context::Context;
+use crate::ledger::answers::Request;
+use crate::ledger::chain::{Chain, Header, Listing, Position, quantity};
+use crate::ledger::listing::ListFilter;
 use crate::page::{Answer, Page};
 use crate::t;
 use crate::ui::{self, Column, Table, Tone};
@@ -123,8 +126,22 @@ fn signatures(header: &Header) -> Markup {
 }
 
 pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory) -> anyhow::Result<Answer> {
+    let (filter, export) = match Filter::of(cx).and_then(|filter| Ok((filter, Export::of(cx)?))) {
+        Ok(both) => both,
+        Err(mistake) => return Ok(filter::refusal(cx, chain, Tab::Transactions, &mistake)),
+    };
+    let is_filtered = filter != Filter::default();
+    let filter = ListFilter {
+        blocks: filter.blocks(chain).await?,
+        account: filter.account,
+    };
+    let before = cx.address.query.parsed("before");
+    if let Some(export) = export {
+        let remaining = before.or_else(|| Some(Position::start_of(filter.blocks.end)));
+        return Ok(export.begin(cx, chain, memory, Source::Transactions { filter, remaining }));
+    }
     let (_, figures) = figures(cx, chain).await?;
-    let listing = chain.list(None, cx.address.query.parsed("before"), ROWS).await?;
+    let listing = filter.list(chain, before, ROWS).await?;
     let known = memory.identify(chain, recipients(&listing.transactions)).await?;
     let view = View {
         cx,
@@ -132,10 +149,15 @@ pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory
         known: &known,
     };
     let list = html! {
+        (filter::form(view, Tab::Transactions))
         @if !listing.transactions.is_empty() {
             (view.transactions(&listing.transactions, false))
         } @else if let Some(next) = listing.next {
             (ui::empty(t!(cx, "No transactions back to block {n}", "直到区块 {n} 都没有交易", n = number(next.height)), html! {}))
+        } @else if listing.is_pruned {
+            (view.pruned_transactions())
+        } @else if is_filtered {
+            (ui::empty(t!(cx, "No transaction passes this filter", "没有符合筛选条件的交易"), html! {}))
         } @else {
             (ui::empty(t!(cx, "No transactions yet", "暂无交易"), html! {
                 p { (t!(cx, "They appear here as soon as an application sends one. The console deploys a compiled contract:", "应用发送交易后会立即显示在这里。可以用控制台部署已编译的合约：")) }
@@ -144,9 +166,11 @@ pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory
         }
         (view.older(listing.next))
     };
-    let body =
-        html! { (figures) (ui::card("transactions", t!(cx, "Transactions, newest first", "交易（由新到旧）"), list)) };
-    Ok(view.tab(Tab::Transactions, body).into())
+    let title = t!(cx, "Transactions, newest first", "交易（由新到旧）");
+    let body = html! { (figures) (ui::card_with("transactions", title, export::links(cx), list)) };
+    let page = view.tab(Tab::Transactions, body);
+    // A search by time takes dozens of requests.
+    Ok(if is_filtered { page.still() } else { page }.into())
 }
 
 pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height: u64) -> anyhow::Result<Answer> {

@@ -8,12 +8,12 @@ use althing_types::Address;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use super::chain::{Chain, inner_json};
 use super::journal::Journal;
 use super::known::Memory;
 use super::view::{ROWS, Tab, View, console_line, fitting, moment, name, value};
 use crate::address::encode;
 use crate::context::Context;
+use crate::ledger::chain::{Chain, inner_json};
 use crate::page::Answer;
 use crate::t;
 use crate::ui::{self, Column, Table};

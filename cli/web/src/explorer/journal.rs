@@ -7,7 +7,7 @@ use althing_cli::console::decoding::system_contract;
 use althing_types::{Address, B256};
 use serde_json::json;
 
-use super::chain::{Chain, Receipt, Summary};
+use crate::ledger::chain::{Chain, Receipt, Summary};
 
 /// The maximum number of pages, of 100 transactions each, that are read to find a system contract's recent writes.
 const PAGES: usize = 3;
@@ -141,8 +141,8 @@ impl Journal {
 mod tests {
     use althing_types::Bytes;
 
-    use super::super::chain::Position;
     use super::*;
+    use crate::ledger::chain::Position;
 
     #[test]
     fn only_a_whole_journal_tells_the_oldest_registration() {
@@ -155,6 +155,7 @@ mod tests {
                 from: Address::ZERO,
                 to: None,
                 contract_address: None,
+                value: Default::default(),
                 selector: Bytes::new(),
                 input_bytes: 0,
                 fisco_status: 0,

@@ -1,5 +1,5 @@
 //! Finds and caches the name and ABI of the contract at an address. The sources are the built-in system contracts, the
-//! user's ABI files and the contract name service (CNS).
+//! user's ABI files, the contract name service (CNS) and the token standards.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -7,15 +7,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_cli::backend::AbiFile;
-use althing_cli::console::decoding::{Fit, Interface, plain, system_contract};
+use althing_cli::console::decoding::{Decoded, Fit, Interface, Log, TokenStandard, plain, system_contract};
 use althing_cli::describe_error;
 use althing_governance::fisco_abi::CNS;
 use althing_types::{Address, B256, Bytes};
 use serde_json::json;
 
-use super::chain::{Chain, Receipt};
 use super::journal::Journal;
+use super::tokens::{self, TOKENS_MAX, Token};
 use crate::backend::Backend;
+use crate::ledger::chain::{Chain, Receipt};
 
 /// How long the ABI files are cached. Without the cache, a live page would read all of them again after every block.
 const FILES_AGE_MAX: Duration = Duration::from_secs(2);
@@ -30,6 +31,8 @@ const FETCHED_MAX: usize = 24;
 const REGISTERED_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of contracts whose matching ABI file is remembered for display on the Contracts page.
 const MATCHED_MAX: usize = 256;
+/// The number of examined contracts at which the cache of tokens is emptied.
+const EXAMINED_MAX: usize = 4_096;
 
 /// The namespace's ABI files after parsing.
 #[derive(Debug, Default)]
@@ -60,8 +63,8 @@ impl Files {
 
 /// The explorer's cache of ABI files, contract matches and recent system contract writes, shared by all requests.
 /// Everything in it can be fetched again.
-#[derive(Debug, Default)]
-pub(crate) struct Memory(Mutex<Kept>);
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Memory(Arc<Mutex<Kept>>);
 
 #[derive(Debug, Default)]
 struct Kept {
@@ -70,6 +73,8 @@ struct Kept {
     /// The best ABI file for each group id and contract address, as the strength of the match and an index into
     /// `files.read`; `None` if no file matches.
     fits: BTreeMap<(u32, Address), Option<(Fit, usize)>>,
+    /// The token that each examined contract is, if any, by group id and address. It expires together with `fits`.
+    tokens: BTreeMap<(u32, Address), Option<Token>>,
     fits_since: Option<Instant>,
     /// Recent matches as group id, contract address and ABI file name, newest first. Unlike `fits`, these entries do
     /// not expire with time.
@@ -107,23 +112,32 @@ pub(super) struct Contract {
 pub(super) struct Known {
     pub files: Arc<Files>,
     pub contracts: BTreeMap<Address, Contract>,
+    pub tokens: BTreeMap<Address, Token>,
     /// Whether the contract name service has more transactions than were read, in which case none of its names are
     /// used.
     pub names_are_cut: bool,
 }
 
 impl Known {
-    /// Returns the ABI that was identified for the contract at `address`, if any.
+    /// Returns the ABI that was identified for the contract at `address`, or else that of its token standard.
     pub(super) fn interface(&self, address: Address) -> Option<&Interface> {
-        system_contract(address).or_else(|| self.contracts.get(&address)?.interface.as_deref())
+        let own = system_contract(address).or_else(|| self.contracts.get(&address)?.interface.as_deref());
+        own.or_else(|| Some(self.tokens.get(&address)?.standard.interface()))
     }
 
-    /// Returns the ABIs to try for decoding: first that of the contract at `address`, and then all ABI files, which
-    /// helps with proxies and with events of libraries.
+    /// Returns the ABIs to try for decoding: first that of the contract at `address`, then all ABI files, which helps
+    /// with proxies and with events of libraries, and last the token standards.
     pub(super) fn interfaces(&self, address: Option<Address>) -> impl Iterator<Item = &Interface> {
         let own = address.and_then(|address| self.interface(address));
-        own.into_iter()
-            .chain(self.files.read.iter().map(|(_, interface)| &**interface))
+        let files = self.files.read.iter().map(|(_, interface)| &**interface);
+        let standards: [&Interface; 3] = TokenStandard::ALL.map(TokenStandard::interface);
+        own.into_iter().chain(files).chain(standards)
+    }
+
+    /// Decodes an event with the first ABI that has it.
+    pub(super) fn event(&self, log: &Log) -> Option<Decoded> {
+        let mut interfaces = self.interfaces(Some(log.address));
+        interfaces.find_map(|interface| interface.event(log))
     }
 }
 
@@ -169,6 +183,7 @@ impl Memory {
         }
         if kept.files.digest != digest || kept.fits_since.is_none_or(|at| at.elapsed() > FITS_AGE_MAX) {
             kept.fits = BTreeMap::new();
+            kept.tokens = BTreeMap::new();
             kept.fits_since = Some(Instant::now());
         }
         kept.files = Arc::clone(&files);
@@ -226,8 +241,37 @@ impl Memory {
         Ok(Known {
             files,
             contracts,
+            tokens: BTreeMap::new(),
             names_are_cut: names.is_cut,
         })
+    }
+
+    /// Like [`Self::identify`], but also finds out which of the first `candidates` are tokens.
+    pub(super) async fn identify_with_tokens(
+        &self,
+        chain: Chain<'_>,
+        addresses: Vec<Address>,
+        candidates: Vec<Address>,
+    ) -> anyhow::Result<Known> {
+        let mut known = self.identify(chain, addresses).await?;
+        let mut unknown = vec![];
+        for address in of_users(candidates).into_iter().take(TOKENS_MAX) {
+            match self.kept().tokens.get(&(chain.id(), address)) {
+                Some(token) => known.tokens.extend(token.clone().map(|token| (address, token))),
+                None => unknown.push(address),
+            }
+        }
+        // A page is still useful without the tokens, for example if a slow contract makes the batch time out.
+        let examined = tokens::examine(chain, &unknown).await.unwrap_or_default();
+        let mut kept = self.kept();
+        if kept.tokens.len() >= EXAMINED_MAX {
+            kept.tokens.clear();
+        }
+        for (address, token) in unknown.into_iter().zip(examined) {
+            known.tokens.extend(token.clone().map(|token| (address, token)));
+            kept.tokens.insert((chain.id(), address), token);
+        }
+        Ok(known)
     }
 
     /// Returns the contracts that match an ABI file, with that file's name. It considers the contracts of the latest

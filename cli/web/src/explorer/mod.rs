@@ -1,26 +1,31 @@
-//! The block explorer, with search and pages for blocks, transactions, accounts, contracts and tables
+//! The block explorer, with search and pages for blocks, transactions, events, accounts, contracts, tables and permissions
 //! (docs/explorer.md).
 //!
-//! It keeps no copy of the chain, and queries the nodes for every page. `chain` sends the requests, `known` finds the
-//! names and ABIs of contracts, and `view` renders the parts that pages share.
+//! It keeps no copy of the chain, and queries the nodes for every page. `known` finds the names and ABIs of
+//! contracts, and `view` renders the parts that pages share. `tokens` recognises token contracts, `filter`
+//! narrows the lists, and `export` streams them as files.
 //!
 //! ```text
-//! chain: the node's answers ──┬─▶ view: shared parts ─▶ one file for each page
+//! ledger: the nodes' answers ─┬─▶ view: shared parts ─▶ one file for each page
 //! known: ABI files, journal ──┘
 //! ```
 
 mod account;
-mod answers;
+mod balances;
 mod blocks;
-mod chain;
 mod codes;
+mod connect;
 mod contracts;
 mod events;
+mod export;
+mod filter;
 mod journal;
 mod known;
+mod permissions;
 mod read;
 mod search;
 mod tables;
+mod tokens;
 mod transaction;
 mod view;
 
@@ -31,9 +36,9 @@ pub(crate) use known::Memory;
 
 use crate::backend::Backend;
 use crate::context::Context;
+use crate::ledger::chain::Chain;
 use crate::page::{Answer, Page, Section};
 use crate::{t, ui};
-use chain::Chain;
 use known::Known;
 use view::{Tab, View, group_name};
 
@@ -77,6 +82,9 @@ pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> a
         ["transactions"] => blocks::transactions(cx, chain, memory).await,
         ["tx", hash] if let Ok(hash) = hash.parse() => transaction::page(cx, chain, memory, hash).await,
         ["accounts", address] if let Ok(address) = address.parse() => account::page(cx, chain, memory, address).await,
+        ["events"] => events::page(cx, chain, memory).await,
+        ["permissions"] => permissions::page(cx, chain).await,
+        ["connect"] => connect::page(cx, chain).await,
         ["contracts"] => contracts::page(cx, chain, memory).await,
         ["tables"] => tables::page(cx, chain, memory).await,
         _ => Ok(Answer::NotFound),

@@ -1,16 +1,14 @@
 //! Renders a form for each `view` or `pure` function of a contract. Submitting a form makes a read-only call, never a
 //! transaction.
 
-use althing_cli::console::decoding::{HASH_PROBE, Interface, ReadFunction, hashes};
+use althing_cli::console::decoding::{Interface, ReadFunction};
 use althing_cli::describe_error;
-use althing_types::{Address, B256};
-use anyhow::Context as _;
+use althing_types::Address;
 use maud::{Markup, html};
-use serde_json::json;
 
-use super::chain::{Chain, Receipt};
 use super::transaction::{failure, result};
 use super::view::{View, fitting, name, sentence};
+use crate::ledger::chain::{Chain, Receipt};
 use crate::t;
 use crate::ui::{self, Tone};
 
@@ -28,17 +26,7 @@ async fn answer(
     interface: &Interface,
     signature: &str,
 ) -> anyhow::Result<Markup> {
-    let probe = Address::repeat_byte(0xee).to_string();
-    let found: B256 = chain
-        .ask((
-            "eth_call",
-            json!([{"to": probe}, "latest", {probe.as_str(): {"code": HASH_PROBE}}]),
-        ))
-        .await?;
-    let hash = hashes()
-        .into_iter()
-        .find(|hash| hash(&[]) == found)
-        .context("the group's evmHash is unknown")?;
+    let hash = chain.evm_hash().await?;
     let words: Vec<&str> = view.cx.address.query.all("argument").collect();
     let input = match interface.encode(signature, &words, hash) {
         Ok(input) => input,

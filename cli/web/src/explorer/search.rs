@@ -7,13 +7,13 @@ use futures::future::join_all;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::chain::{Chain, Header};
 use super::known::Memory;
 use super::view::{fitting, group_name, name, sentence, value};
 use super::{contracts, tables};
 use crate::address::encode;
 use crate::backend::Backend;
 use crate::context::Context;
+use crate::ledger::chain::{Chain, Header};
 use crate::page::{Answer, Page, Section};
 use crate::t;
 use crate::ui::{self, Tone};

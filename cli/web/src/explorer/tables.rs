@@ -8,13 +8,13 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::account::{accounts, granted};
-use super::chain::{Chain, inner_json};
 use super::contracts::rows;
 use super::journal::Journal;
 use super::known::{Known, Memory};
 use super::view::{ROWS, Tab, View, console_line, fitting, moment, name, value};
 use crate::address::encode;
 use crate::context::Context;
+use crate::ledger::chain::{Chain, inner_json};
 use crate::page::Answer;
 use crate::t;
 use crate::ui::{self, Column, Table};

@@ -1,18 +1,19 @@
 //! The explorer's page for one transaction, which shows its status, decoded call and result, events and call tree.
 
-use althing_cli::console::decoding::{Field, revert_reason, system_contract};
+use althing_cli::console::decoding::{Field, plain, revert_reason, system_contract};
 use althing_cli::describe_error;
+use althing_types::text::with_ellipsis;
 use althing_types::{Address, B256, Bytes, U256};
 use anyhow::Context as _;
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::chain::{Chain, Position, Receipt, Summary};
 use super::codes::{code_meaning, status_meaning};
 use super::known::Memory;
 use super::view::{Tab, View, fitting, missing, moment, sentence, value, whole};
 use crate::context::Context;
+use crate::ledger::chain::{Chain, Position, Receipt, Summary};
 use crate::page::Answer;
 use crate::t;
 use crate::ui::{self, Tone};
@@ -25,6 +26,8 @@ const LIST_BYTES: usize = 40_000;
 const LOOKED_UP: usize = 120;
 /// The maximum indentation level of the call tree. Deeper calls are not indented further.
 const INDENT_MAX: usize = 6;
+/// The maximum number of characters of an input that are shown as text. The raw input has all of it.
+const TEXT_CHARS_MAX: usize = 4_000;
 
 /// A transaction as returned by FISCO's `getTransactionByHash`. `to` is the zero address for a contract creation.
 #[derive(Deserialize)]
@@ -131,7 +134,14 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
             .take(LOOKED_UP)
             .filter_map(|(_, frame)| frame.to),
     );
-    let known = memory.identify(chain, addresses).await?;
+    let emitters = receipt
+        .logs
+        .iter()
+        .skip(first("events"))
+        .take(LOOKED_UP)
+        .map(|log| log.address);
+    let candidates = summary.to.into_iter().chain(emitters).collect();
+    let known = memory.identify_with_tokens(chain, addresses, candidates).await?;
     let view = View {
         cx,
         group: chain.group,
@@ -259,10 +269,16 @@ pub(super) fn failure(view: View<'_>, to: Option<Address>, receipt: &Receipt) ->
 
 fn call(view: View<'_>, to: Option<Address>, input: &[u8]) -> Markup {
     let decoded = view.call(to, input);
+    let text = as_text(input).filter(|_| to.is_some());
+    let shows_hex = decoded.is_none() && text.is_none() && input.len() <= 512;
     html! {
         @if let Some(decoded) = &decoded {
             p.headline { (view.line(decoded)) }
+            (view.amount_of(to, decoded))
             (view.fields(to, &decoded.fields))
+        } @else if let Some(text) = text {
+            h3 { (t!(view, "The input as text", "输入数据（文本形式）")) }
+            p.headline.text-input #text { (ui::name(text)) }
         } @else if input.is_empty() {
             (ui::empty(t!(view, "It has no input, and calls no function", "没有输入数据，未调用任何函数"), html! {}))
         } @else {
@@ -272,8 +288,19 @@ fn call(view: View<'_>, to: Option<Address>, input: &[u8]) -> Markup {
                 a href=(view.href("contracts#files")) { (t!(view, "Add an ABI file", "添加 ABI 文件")) }
             }
         }
-        (view.data("input", &t!(view, "Raw input", "原始输入"), input, decoded.is_none() && input.len() <= 512))
+        (view.data("input", &t!(view, "Raw input", "原始输入"), input, shows_hex))
     }
+}
+
+/// Returns the input for display if it is text, as when a transaction only records a note. The arguments of a call always
+/// have zero bytes, so only a bare selector can be mistaken for text; it is too short to count.
+fn as_text(input: &[u8]) -> Option<String> {
+    let is_binary = |it: char| it.is_control() && !matches!(it, '\n' | '\r' | '\t');
+    let text = str::from_utf8(input)
+        .ok()
+        .filter(|it| it.len() > 4 && !it.contains(is_binary))?;
+    let lines: Vec<_> = with_ellipsis(text, TEXT_CHARS_MAX).lines().map(plain).collect();
+    Some(lines.join("\n"))
 }
 
 fn returned(view: View<'_>, to: Option<Address>, input: &[u8], output: &[u8]) -> Option<Vec<Field>> {

@@ -3,18 +3,19 @@
 //! Text from the chain is untrusted, because anybody who may send a transaction can choose it. Such text is escaped
 //! with [`plain`], truncated, and counted against the page's size limit.
 
-use althing_cli::console::decoding::{Decoded, Field, Log, plain, system_contract};
+use althing_cli::console::decoding::{Decoded, Field, Log, TokenStandard, plain, system_contract};
 use althing_cli::status::GroupState;
 use althing_cli::terminal::wrap::elide_middle;
-use althing_types::{Address, B256, Bytes, NodeId};
+use althing_types::{Address, B256, Bytes, NodeId, U256};
 use axum::http::StatusCode;
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::chain::Summary;
 use super::known::{Known, Source};
+use super::tokens::Token;
 use crate::address::encode;
 use crate::context::Context;
+use crate::ledger::chain::Summary;
 use crate::page::{Answer, Page, Section};
 use crate::t;
 use crate::ui::{self, Column, Table, Tone};
@@ -67,17 +68,33 @@ pub(super) fn moment(unix_ms: u64) -> Timestamp {
 pub(super) enum Tab {
     Blocks,
     Transactions,
+    Events,
     Contracts,
     Tables,
+    Permissions,
+    Connect,
 }
 
 impl Tab {
+    const ALL: [Self; 7] = [
+        Self::Blocks,
+        Self::Transactions,
+        Self::Events,
+        Self::Contracts,
+        Self::Tables,
+        Self::Permissions,
+        Self::Connect,
+    ];
+
     const fn segment(self) -> &'static str {
         match self {
             Self::Blocks => "blocks",
             Self::Transactions => "transactions",
             Self::Contracts => "contracts",
             Self::Tables => "tables",
+            Self::Events => "events",
+            Self::Permissions => "permissions",
+            Self::Connect => "connect",
         }
     }
 
@@ -87,6 +104,9 @@ impl Tab {
             Self::Transactions => t!(language, "Transactions", "交易"),
             Self::Contracts => t!(language, "Contracts", "合约"),
             Self::Tables => t!(language, "Tables", "数据表"),
+            Self::Events => t!(language, "Events", "事件"),
+            Self::Permissions => t!(language, "Permissions", "权限"),
+            Self::Connect => t!(language, "Connect", "连接"),
         }
     }
 }
@@ -112,8 +132,7 @@ impl View<'_> {
 
     /// Wraps `body` in the page for the tab `shown`, with links to the other tabs and groups.
     pub(super) fn tab(&self, shown: Tab, body: Markup) -> Page {
-        let tabs = [Tab::Blocks, Tab::Transactions, Tab::Contracts, Tab::Tables];
-        let tabs = tabs.map(|tab| {
+        let tabs = Tab::ALL.map(|tab| {
             (
                 html! { (tab.title(self.language())) },
                 self.href(tab.segment()),
@@ -137,6 +156,35 @@ impl View<'_> {
                 format!("/network/groups/{}", self.group.id),
             )
             .under(under.title(self.language()), self.href(under.segment()))
+    }
+
+    /// Renders the link to the list at the relative path `list`, where it can be filtered and exported.
+    pub(super) fn filter_link(&self, list: impl std::fmt::Display) -> Markup {
+        html! { a href=(self.href(list)) { (t!(self, "Filter and export", "筛选与导出")) " →" } }
+    }
+
+    /// Returns the URL of the list of a token's transfers.
+    pub(super) fn transfers(&self, contract: Address, token: &Token) -> String {
+        let events = encode(&token.standard.transfer_events().join(" "));
+        self.href(format_args!("events?contract={contract:#x}&event={events}"))
+    }
+
+    /// Renders a number of a token's smallest units as whole tokens, with the token's untrusted symbol.
+    pub(super) fn amount(&self, token: &Token, units: U256) -> Markup {
+        ui::name(plain(&token.amount(units)))
+    }
+
+    /// Renders the amount of an ERC-20 transfer or approval in whole tokens. It is empty for any other call or event.
+    pub(super) fn amount_of(&self, contract: Option<Address>, decoded: &Decoded) -> Markup {
+        let has_amount = matches!(
+            &*decoded.name,
+            "transfer" | "transferFrom" | "approve" | "Transfer" | "Approval"
+        );
+        let token = contract.and_then(|it| self.known.tokens.get(&it));
+        let token = token.filter(|it| has_amount && it.standard == TokenStandard::Erc20);
+        let last = decoded.fields.last().filter(|it| it.kind == "uint256");
+        let units = last.and_then(|it| it.value.as_str()?.parse().ok());
+        html! { @if let Some((token, units)) = token.zip(units) { span.amount.strong.wrap { (self.amount(token, units)) } } }
     }
 
     pub(super) fn block(&self, height: u64) -> Markup {
@@ -301,15 +349,12 @@ impl View<'_> {
     /// Renders an event with its decoded parameters, or with its raw topics and data if no ABI matches. `aside` shows
     /// the event's origin next to its name.
     pub(super) fn event(&self, log: &Log, aside: &Markup) -> Markup {
-        let decoded = self
-            .known
-            .interfaces(Some(log.address))
-            .find_map(|interface| interface.event(log));
+        let decoded = self.known.event(log);
         html! {
             li.stack {
                 div.spread {
                     @match &decoded {
-                        Some(event) => code.function { (name(&event.name)) },
+                        Some(event) => span.row { code.function { (name(&event.name)) } (self.amount_of(Some(log.address), event)) },
                         None => span.muted { (t!(self, "An event without a known ABI", "ABI 未知的事件")) },
                     }
                     span.row.muted { (aside) }
@@ -393,6 +438,21 @@ impl View<'_> {
             table.row(it.position, cells);
         }
         table
+    }
+
+    /// Renders the end of a list of transactions whose older blocks no node has.
+    pub(super) fn pruned_transactions(&self) -> Markup {
+        let title = t!(
+            self,
+            "No reachable node has the older blocks",
+            "可访问的节点都没有更早的区块"
+        );
+        let advice = t!(
+            self,
+            "A node with storage.archive keeps all of them.",
+            "启用 storage.archive 的节点会保留全部区块。"
+        );
+        ui::empty(title, html! { p { (advice) } })
     }
 
     /// Renders the "Newest" and "Older" links of a list that is paginated with the URL parameter `before`. `next` is

@@ -12,11 +12,13 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::ledger::chain::Position;
+use crate::ledger::logs::Entry;
+
 /// A governance event, with the block, time and transaction in which it occurred.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
-    /// The height of the event's block, and the event's log index within that block.
-    pub(crate) position: (u64, u64),
+    pub(crate) position: Position,
     pub(crate) time: Option<Timestamp>,
     pub(crate) transaction: B256,
     pub(crate) event: GovernanceEvent,
@@ -59,17 +61,22 @@ fn bytes(value: &Value) -> Option<Vec<u8>> {
     Bytes::deserialize(value).ok().map(Vec::from)
 }
 
+impl Record {
+    /// Decodes an event of the governance contract. Returns `None` if it is unknown or malformed.
+    pub(super) fn of(entry: &Entry) -> Option<Self> {
+        let seconds = i64::try_from(entry.block_timestamp).ok();
+        Some(Self {
+            position: entry.position(),
+            time: seconds.and_then(|it| Timestamp::from_second(it).ok()),
+            transaction: entry.transaction_hash,
+            event: event(&entry.log.topics, &entry.log.data)?,
+        })
+    }
+}
+
 /// Decodes a JSON array of logs into governance events, skipping unknown and malformed ones.
 pub(crate) fn records(logs: &Value) -> Vec<Record> {
-    let record = |log: &Value| {
-        let seconds = quantity(&log["blockTimestamp"]).and_then(|it| i64::try_from(it).ok());
-        Some(Record {
-            position: (quantity(&log["blockNumber"])?, quantity(&log["logIndex"])?),
-            time: seconds.and_then(|it| Timestamp::from_second(it).ok()),
-            transaction: B256::deserialize(&log["transactionHash"]).ok()?,
-            event: event(&Vec::deserialize(&log["topics"]).ok()?, &bytes(&log["data"])?)?,
-        })
-    };
+    let record = |log| Record::of(&Entry::deserialize(log).ok()?);
     logs.as_array().into_iter().flatten().filter_map(record).collect()
 }
 
@@ -199,9 +206,15 @@ mod tests {
         let id = B256::repeat_byte(3);
         let why = "Expired".to_owned();
         let event = logs::Lapsed { id, why: why.clone() }.encode_log_data();
-        let log = |data: Value| json!({"blockNumber": "0x9", "logIndex": "0x1", "transactionHash": id, "topics": event.topics(), "data": data});
+        let log = |data: Value| {
+            json!({"blockNumber": "0x9", "logIndex": "0x1", "transactionHash": id,
+            "blockTimestamp": "0x0", "address": abi::ADDRESS, "topics": event.topics(), "data": data})
+        };
         let found = records(&json!([log(json!("0x01")), 7, log(json!(event.data))]));
-        let found: Vec<_> = found.into_iter().map(|it| (it.position, it.event)).collect();
-        assert_eq!(found, [((9, 1), GovernanceEvent::Lapsed(id, why))]);
+        let found: Vec<_> = found
+            .into_iter()
+            .map(|it| (it.position.to_string(), it.event))
+            .collect();
+        assert_eq!(found, [("9-1".to_owned(), GovernanceEvent::Lapsed(id, why))]);
     }
 }

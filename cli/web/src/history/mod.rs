@@ -4,14 +4,19 @@
 mod events;
 mod read;
 
+use std::collections::BTreeSet;
+
+use alloy_sol_types::SolEvent;
 use althing_cli::status::GroupState;
 use althing_governance::{AccessRule, ChangeId, ChangeRequest, Subject, logs};
+use althing_types::B256;
 use maud::{Markup, html};
 
 pub(crate) use events::{GovernanceEvent, Record, quantity, records};
 
 use crate::backend::Backend;
 use crate::context::Context;
+use crate::ledger::chain::{Chain, Position};
 use crate::page::{Answer, Page, Section};
 use crate::ui::{self, Column, Table, Tone};
 use crate::{change, t, words};
@@ -29,40 +34,92 @@ pub(crate) async fn route(cx: &Context, backend: &Backend) -> anyhow::Result<Ans
         Some(number) if cx.group(number).is_none() => return Ok(Answer::NotFound),
         Some(number) => cx.group(number),
     };
-    let before = query
-        .parsed("before")
-        .map(|height: u64| (height, query.parsed("event").unwrap_or(0)));
-    // Use the height of the node that is queried. Another node may be higher, but may have left the group.
-    let source = group.and_then(|group| {
-        Some((
-            group.id,
-            status.node(group.source.as_ref()?.as_str())?.member(group.id)?.height?,
-        ))
-    });
-    let excerpt = match source {
-        Some((id, height)) => {
-            let newest = (height, u64::MAX);
-            let ask = |request| async move { backend.read(status, id, &request).await };
-            Some(read::excerpt(ask, before.map_or(newest, |it| it.min(newest))).await?)
-        }
+    let excerpt = match group {
+        Some(group) => excerpt(cx, backend, group, BTreeSet::new()).await?,
         None => None,
     };
-    let page = page(cx, group, excerpt.as_ref(), before.is_none());
-    Ok(if before.is_some() { page.still() } else { page }.into())
+    let is_newest = query.get("before").is_none();
+    let page = page(cx, group, excerpt.as_ref(), is_newest);
+    Ok(if is_newest { page } else { page.still() }.into())
+}
+
+/// Reads the page of events that the URL asks for, of these `kinds` or of all. Returns `None` if no member of the group
+/// answers.
+async fn excerpt(
+    cx: &Context,
+    backend: &Backend,
+    group: &GroupState,
+    kinds: BTreeSet<B256>,
+) -> anyhow::Result<Option<Excerpt>> {
+    if group.source.is_none() {
+        return Ok(None);
+    }
+    let chain = Chain {
+        backend,
+        status: &cx.status,
+        group,
+    };
+    read::excerpt(chain, cx.address.query.parsed("before"), kinds)
+        .await
+        .map(Some)
+}
+
+/// Renders the card with the changes of a group's permissions and committee that have passed a vote.
+pub(crate) async fn of_permissions(cx: &Context, backend: &Backend, group: &GroupState) -> anyhow::Result<Markup> {
+    let passed = events::hashes(logs::Passed::SIGNATURE).into();
+    let mut excerpt = excerpt(cx, backend, group, passed).await?.unwrap_or_default();
+    // A change that cannot be decoded stays, because it may concern a permission.
+    excerpt.records.retain(|record| match &record.event {
+        GovernanceEvent::Passed(id) => !matches!(
+            excerpt.requests.get(id),
+            Some(ChangeRequest::Role(..) | ChangeRequest::Config(..))
+        ),
+        _ => false,
+    });
+    let is_newest = cx.address.query.get("before").is_none();
+    let body = html! {
+        @if !excerpt.records.is_empty() {
+            (table(cx, group, &excerpt))
+        } @else if is_newest && excerpt.next.is_none() && excerpt.unread.is_none() {
+            (ui::empty(t!(cx, "No vote has changed a permission", "尚无投票变更过权限"), html! {}))
+        } @else {
+            (ui::empty(t!(cx, "No vote in these blocks has changed a permission", "这些区块中没有变更权限的投票"), html! {}))
+        }
+        (pager(cx, &format!("/groups/{}/permissions?", group.id), &excerpt, is_newest))
+    };
+    let all = html! { a href={ "/history?group=" (group.id) } { (t!(cx, "Who voted", "查看投票记录")) " →" } };
+    Ok(ui::card_with(
+        "changes",
+        t!(cx, "Changes by vote, newest first", "经投票的变更（由新到旧）"),
+        all,
+        body,
+    ))
+}
+
+/// Renders the links to the newest page, whose URL is `first`, and to the page after `excerpt`.
+fn pager(cx: &Context, first: &str, excerpt: &Excerpt, is_newest: bool) -> Markup {
+    let next = excerpt.next.map(|position| format!("{first}&before={position}"));
+    html! {
+        @if let Some(height) = excerpt.unread {
+            p { (t!(cx, "The history is incomplete: no reachable node can provide the events of block {n}.", "历史记录不完整：可访问的节点都无法提供区块 {n} 的事件。", n = words::number(height))) }
+        }
+        @if !is_newest || next.is_some() {
+            div.pager {
+                @if !is_newest { a.button href=(first) { (t!(cx, "Newest", "最新")) } }
+                @if let Some(href) = next { a.button rel="next" href=(href) { (t!(cx, "Older", "更早")) " →" } }
+            }
+        }
+    }
 }
 
 fn page(cx: &Context, group: Option<&GroupState>, excerpt: Option<&Excerpt>, is_newest: bool) -> Page {
     let title = t!(cx, "Votes and changes", "投票与变更");
     let card = match (group, excerpt) {
         (Some(group), Some(excerpt)) => {
-            let first = format!("/history?group={}", group.id);
-            let next = excerpt
-                .next
-                .map(|(height, index)| format!("{first}&before={height}&event={index}"));
             let body = html! {
                 @if !excerpt.records.is_empty() {
                     (table(cx, group, excerpt))
-                } @else if is_newest && next.is_none() {
+                } @else if is_newest && excerpt.next.is_none() && excerpt.unread.is_none() {
                     (ui::empty(t!(cx, "No vote has been cast in this group", "该群组尚无投票"), html! {
                         p { (t!(cx, "Its members and its committee are those of its genesis.", "其成员和委员会与创世配置一致。")) }
                         div.row { a.button href={ "/make/role?group=" (group.label()) } { (t!(cx, "Propose a change", "提出变更")) } }
@@ -70,12 +127,7 @@ fn page(cx: &Context, group: Option<&GroupState>, excerpt: Option<&Excerpt>, is_
                 } @else {
                     (ui::empty(t!(cx, "These blocks have no votes", "这些区块中没有投票"), html! {}))
                 }
-                @if !is_newest || next.is_some() {
-                    div.pager {
-                        @if !is_newest { a.button href=(first) { (t!(cx, "Newest", "最新")) } }
-                        @if let Some(href) = next { a.button rel="next" href=(href) { (t!(cx, "Older", "更早")) " →" } }
-                    }
-                }
+                (pager(cx, &format!("/history?group={}", group.id), excerpt, is_newest))
             };
             ui::card_with("events", title, ui::name(group.label()), body)
         }
@@ -111,7 +163,7 @@ fn table(cx: &Context, group: &GroupState, excerpt: &Excerpt) -> Table {
         Column::number(t!(cx, "Block", "区块")),
     ]);
     for record in &excerpt.records {
-        let (height, index) = record.position;
+        let Position { height, index } = record.position;
         let hash = record.transaction.to_string();
         let (tone, event, subject) = describe(cx, excerpt, &record.event);
         let agency = match &record.event {

@@ -73,7 +73,7 @@ pub(crate) fn document(cx: &Context, frame: &Frame, page: &Page) -> Markup {
     };
     html! {
         (DOCTYPE)
-        html lang=(cx.language.tag()) data-theme=(frame.theme.name()) data-run=(frame.run) {
+        html lang=(cx.language.tag()) data-theme=(frame.theme.name()) data-run=(frame.run) data-shared[cx.viewer.is_some()] {
             (head(&format!("{} · {} · Althing", page.title, cx.status.namespace), &more))
             body data-live[page.is_live] {
                 (symbols::all())
@@ -141,7 +141,11 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
         (Section::History, "/history", t!(cx, "History", "历史"), 0),
         (Section::Make, "/make", t!(cx, "Change", "变更"), 0),
     ];
-    let sections = (sections.into_iter()).filter(|it| it.0 != Section::Bridges || !status.bridges.is_empty());
+    let sections = sections.into_iter().filter(|(section, ..)| match section {
+        Section::Bridges => !status.bridges.is_empty(),
+        Section::Make => cx.is_unrestricted(),
+        _ => true,
+    });
     let hint = t!(
         cx,
         "Search a block, hash, address or name",
@@ -170,6 +174,12 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
                 @for (section, href, label, count) in sections {
                     a href=(href) aria-current=[(section == current).then_some("page")] {
                         (label) @if count > 0 { " " span.count { (count) } }
+                    }
+                }
+                @if let Some(viewer) = &cx.viewer {
+                    form.viewer method="post" action="/sign-out" data-plain {
+                        span title=(viewer.subject) { (ui::name(&viewer.name)) }
+                        button { (t!(cx, "Sign out", "退出登录")) }
                     }
                 }
             }
@@ -205,6 +215,7 @@ fn switches(cx: &Context, current: Theme) -> Markup {
 fn footer(cx: &Context) -> Markup {
     let platform = match cx.status.platform {
         Platform::Machine => t!(cx, "Nodes of this machine", "本机节点"),
+        Platform::Cluster if cx.viewer.is_some() => t!(cx, "Shared console, read-only", "共享控制台（只读）"),
         Platform::Cluster => t!(
             cx,
             "Nodes on Kubernetes, with your rights",
@@ -224,14 +235,14 @@ fn gate(language: Language, head: &Markup, body: &Markup) -> Markup {
     html! { (DOCTYPE) html lang=(language.tag()) { (head) body { (symbols::all()) main.gate { h1 { "Althing" } (body) } } } }
 }
 
-/// Renders the login page that is served with the session cookie and immediately redirects to `target`.
-pub(crate) fn entrance(language: Language, target: &str) -> Markup {
+/// Renders a page that immediately redirects to `target`, and also links to it with the text `label`.
+pub(crate) fn entrance(language: Language, target: &str, label: &str) -> Markup {
     let onward = html! { meta http-equiv="refresh" content={ "0;url=" (target) }; };
-    let link = html! { a href=(target) { (t!(language, "Open the console", "打开控制台")) } };
+    let link = html! { a href=(target) { (label) } };
     gate(language, &head("Althing", &onward), &link)
 }
 
-pub(crate) fn refusal(language: Language, title: &str, advice: &str) -> Markup {
-    let callout = ui::callout(Tone::Warning, title, html! { p { (advice) } });
-    gate(language, &head(title, &html! {}), &callout)
+/// Renders a message for somebody who is not let in. It has no frame, which would reveal the namespace.
+pub(crate) fn notice(language: Language, tone: Tone, title: &str, body: Markup) -> Markup {
+    gate(language, &head(title, &html! {}), &ui::callout(tone, title, body))
 }

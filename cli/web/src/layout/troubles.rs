@@ -30,6 +30,15 @@ pub(crate) fn not_found(cx: &Context) -> Page {
     Page::new(Section::Other, t!(cx, "Not found", "未找到"), body).status(StatusCode::NOT_FOUND)
 }
 
+/// Builds the page that replaces the forms for a person who may see only some groups.
+pub(crate) fn needs_all_groups(cx: &Context) -> Page {
+    let help = html! {
+        p { (t!(cx, "They start from all manifests of the namespace. Ask somebody who may see all groups.", "这些表单以命名空间的全部清单为基础。请联系可以查看所有群组的人员。")) }
+    };
+    let body = ui::empty(t!(cx, "You may not use the forms", "您无权使用这些表单"), help);
+    Page::new(Section::Other, t!(cx, "Change", "变更"), body).status(StatusCode::FORBIDDEN)
+}
+
 /// Builds the error page for a failed request. For a POST (`is_change`), the error goes into the notice area, because
 /// the next live update replaces the page's content.
 pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {
@@ -69,11 +78,18 @@ pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {
 
 /// Renders the warning that the browser script shows when it has lost its connection to the server.
 pub(super) fn ended(cx: &Context) -> Markup {
-    let advice = t!(
-        cx,
-        "If the console still runs, load the page again. If it has ended, close this tab: another program may have its port.",
-        "若控制台仍在运行，请重新加载页面。若已结束，请关闭此标签页：其端口可能已被其他程序占用。"
-    );
+    let advice = match cx.viewer {
+        Some(_) => t!(
+            cx,
+            "Your session has ended. Load the page again to sign in.",
+            "您的会话已结束。请重新加载页面以再次登录。"
+        ),
+        None => t!(
+            cx,
+            "If the console still runs, load the page again. If it has ended, close this tab: another program may have its port.",
+            "若控制台仍在运行，请重新加载页面。若已结束，请关闭此标签页：其端口可能已被其他程序占用。"
+        ),
+    };
     let title = t!(cx, "This page no longer updates", "此页面已停止更新");
     ui::callout(Tone::Warning, title, html! { p { (advice) } })
 }

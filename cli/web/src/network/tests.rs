@@ -109,7 +109,7 @@ fn pages_of_300_nodes_are_small_and_show_the_faults_first() {
             "/" => crate::overview::page(&cx),
             _ => match super::route(&cx) {
                 page::Answer::Page(page) => *page,
-                other => panic!("{other:?}"),
+                _ => panic!("{path} is not a page"),
             },
         };
         let html = document(&cx, &Frame::default(), &page).0;

@@ -71,6 +71,9 @@ fn figures(cx: &Context) -> Markup {
         (0, _) if unknown > 0 => {
             html! { (t!(cx, "No report on {unknown} of {all} groups", "{all} 个群组中有 {unknown} 个没有报告")) }
         }
+        (0, 0) if !cx.is_unrestricted() => {
+            html! { (t!(cx, "No finding about your groups", "未发现与您的群组有关的问题")) }
+        }
         (0, 0) => html! { (t!(cx, "No check finds a fault", "各项检查均未发现故障")) },
         (0, tight) => {
             html! { (t!(cx, "{tight} of {all} without a spare sealer", "{all} 个中有 {tight} 个没有冗余的共识节点")) }
@@ -164,6 +167,12 @@ fn wrong(cx: &Context) -> Markup {
                 Tone::Unknown,
                 &t!(cx, "No node could be examined", "无法检查任何节点"),
                 &t!(cx, "Their peers, disks and clocks are checked when they answer.", "节点响应后才会检查其对端、磁盘和时钟。"),
+            ))
+        } @else if gaps.is_empty() && !cx.is_unrestricted() {
+            (note(
+                Tone::Neutral,
+                &t!(cx, "No finding about your groups", "未发现与您的群组有关的问题"),
+                &t!(cx, "Most problems of nodes are shown only to people who may see all groups.", "节点的大多数问题只对可查看全部群组的人员显示。"),
             ))
         } @else if gaps.is_empty() {
             (note(

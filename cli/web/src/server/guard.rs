@@ -16,9 +16,6 @@ const KEY_HEADER: &str = "althing-key";
 pub(super) struct Keys {
     /// The access key, which is part of the URL printed at start-up. It logs a browser in and authorises changes.
     pub key: String,
-    /// A secret that identifies this server process. It is sent in every page and event but never in a request, so the
-    /// script can detect that another process has taken over the port.
-    pub run: String,
     cookie: String,
     /// The name of the session cookie. It includes the port, so that two consoles do not overwrite each other's cookie.
     cookie_name: String,
@@ -62,11 +59,9 @@ impl Refusal {
 
 impl Keys {
     pub(super) fn new(port: u16) -> anyhow::Result<Self> {
-        let secret = || anyhow::Ok(format!("{:016x}{:016x}", getrandom::u64()?, getrandom::u64()?));
         Ok(Self {
-            key: secret()?,
-            run: secret()?,
-            cookie: secret()?,
+            key: random_secret()?,
+            cookie: random_secret()?,
             cookie_name: format!("althing-{port}"),
         })
     }
@@ -113,6 +108,11 @@ impl Keys {
     }
 }
 
+/// Returns 128 random bits as hex digits.
+pub(super) fn random_secret() -> anyhow::Result<String> {
+    Ok(format!("{:016x}{:016x}", getrandom::u64()?, getrandom::u64()?))
+}
+
 fn same(given: &str, secret: &str) -> bool {
     given.as_bytes().ct_eq(secret.as_bytes()).into()
 }
@@ -123,7 +123,7 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
 
 /// Returns the values of all cookies called `name`. Servers on other ports of this host can set arbitrary cookies, so
 /// duplicates and invalid UTF-8 must be tolerated.
-pub(super) fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
+pub(super) fn cookies<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<Item = &'a str> {
     let lines = headers.get_all(COOKIE).into_iter();
     let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     pairs.filter_map(move |pair| str::from_utf8(pair).ok()?.trim().strip_prefix(name)?.strip_prefix('='))
@@ -149,9 +149,9 @@ mod tests {
     #[test]
     fn only_the_key_enters() {
         let keys = Keys::new(80).unwrap();
-        let entered = [&keys.key, &keys.key, &keys.run, &keys.cookie]
+        let entered = [&keys.key, &keys.key, &keys.cookie]
             .map(|key| admit(&keys, &Method::GET, &[], Some(key)) == Ok(Admission::Enter));
-        assert_eq!(entered, [true, true, false, false]);
+        assert_eq!(entered, [true, true, false]);
     }
 
     #[test]

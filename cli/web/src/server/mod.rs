@@ -1,23 +1,28 @@
-//! The web console's HTTP server, which listens only on loopback.
+//! The web console's HTTP server.
 //!
-//! `guard` authenticates requests, `respond` routes them, `watch` polls the namespace's status, and `assets` holds the
-//! static files. All connections share one thread, which also bounds the CPU time that pages can use.
+//! `guard` admits the requests to a personal console on loopback, and `shared` those to a shared console. `respond` routes
+//! them within the limits of `quota`, `watch` polls the namespace's status, and `assets` holds the static files. All
+//! connections share one thread, which also bounds the CPU time that pages can use.
 
 mod assets;
 mod guard;
+mod quota;
 mod respond;
+mod shared;
 mod watch;
 
 use std::convert::Infallible;
 use std::io::Write;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::ExitStatus;
-use althing_cli::status::StatusClient;
+use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_cli::terminal::output;
+use althing_operator::plan::console::{Config, PORT};
 use anyhow::Context;
 use clap::Args;
 use futures::StreamExt;
@@ -29,12 +34,13 @@ use tempfile::NamedTempFile;
 use tokio::net::{TcpListener, TcpStream};
 
 use self::guard::Keys;
-use self::respond::Server;
+use self::respond::{Gate, Server};
+use self::shared::SignIn;
 use self::watch::Watch;
 use crate::backend::Backend;
 
 /// The maximum number of open connections. Further ones wait in the kernel's accept queue.
-const CONNECTIONS_MAX: usize = 256;
+const CONNECTIONS_MAX: usize = 768;
 /// The time after which a connection that sends no request is closed.
 const IDLE: Duration = Duration::from_secs(20);
 /// The maximum size in bytes of a request's line and headers.
@@ -77,9 +83,39 @@ pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>)
     ));
     output::text(&format!("{address}\n"))?;
     let _redirect = if args.no_open { None } else { open_browser(&address) };
+    run(listener, client, status, Gate::personal(keys), selectors).await
+}
+
+/// Runs a shared console on all addresses of its pod, until the process ends. The OpenID Connect client secret is read
+/// from the file `client_secret` for each sign-in; without that file, the console is a public client.
+///
+/// # Errors
+///
+/// Fails if the namespace cannot be read at the start, the port is in use, or the status polling task ends.
+pub async fn serve_shared(client: StatusClient, config: Config, client_secret: PathBuf) -> anyhow::Result<ExitStatus> {
+    // The first address also takes IPv4. The second is for a kernel without IPv6.
+    let addresses: [SocketAddr; 2] = [
+        (Ipv6Addr::UNSPECIFIED, PORT).into(),
+        (Ipv4Addr::UNSPECIFIED, PORT).into(),
+    ];
+    let status = client.fetch().await?;
+    let listener = TcpListener::bind(&addresses[..]).await;
+    let listener = listener.with_context(|| format!("listen on port {PORT}"))?;
+    tracing::info!(url = config.url, "the shared console is listening on port {PORT}");
+    let gate = Gate::Shared(Box::new(SignIn::new(config, client_secret)?));
+    run(listener, client, status, gate, vec![]).await
+}
+
+async fn run(
+    listener: TcpListener,
+    client: StatusClient,
+    status: NamespaceStatus,
+    gate: Gate,
+    selectors: Vec<String>,
+) -> anyhow::Result<ExitStatus> {
     let watch = Arc::new(Watch::new(status));
-    let backend = Arc::new(Backend::new(client));
-    let server = Server::new(keys, Arc::clone(&watch), Arc::clone(&backend), selectors);
+    let backend = Backend::new(client);
+    let server = Server::new(gate, Arc::clone(&watch), backend.clone(), selectors)?;
     let mut refreshing = tokio::spawn(async move { watch.run(&backend).await });
     let mut connections = FuturesUnordered::new();
     loop {

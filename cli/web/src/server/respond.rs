@@ -2,6 +2,7 @@
 //! the security headers.
 
 use std::convert::Infallible;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,25 +13,32 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, LOCATION, SET_COOKIE
 use axum::http::{HeaderMap, HeaderValue, Request, StatusCode};
 use axum::response::sse::{Event, Sse};
 use axum::response::{Html, IntoResponse, Response};
+use futures::StreamExt;
+use futures::stream::BoxStream;
 use hyper::body::Incoming;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use tokio::sync::Semaphore;
-use tokio::time::timeout;
+use maud::html;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::assets;
-use super::guard::{Admission, Keys, Refusal, cookies, header};
-use super::watch::Watch;
+use super::guard::{Admission, Keys, Refusal, cookies, header, random_secret};
+use super::quota::{Quota, Usage};
+use super::shared::{Session, SignIn};
+use super::watch::{LatestStatus, TICK, Watch};
 use crate::address::{Address, Fields, encode};
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::layout::{self, Frame, Theme, troubles};
 use crate::page::Answer;
+use crate::ui::Tone;
 use crate::words::Language;
 use crate::{routes, t};
 
-/// The maximum number of concurrent event streams and, separately, of pages being rendered.
-const READERS_MAX: usize = 64;
+/// The maximum number of pages that are rendered at the same time, which bounds the memory for the nodes' responses.
+/// Further requests wait.
+const RENDERED_MAX: usize = 32;
 /// The maximum size in bytes of a posted form.
 const FORM_BYTES_MAX: usize = 64 << 10;
 /// How long a GET request waits for an up-to-date namespace status before it gets a loading page instead.
@@ -52,28 +60,79 @@ const HEADERS: [(&str, &str); 6] = [
     ("cache-control", "no-store"),
 ];
 
+/// Decides who may use the console.
+pub(super) enum Gate {
+    /// The owner of a personal console, who has the key that was printed at its start.
+    Personal(Keys, Arc<Quota>),
+    /// The people who sign in with OpenID Connect.
+    Shared(Box<SignIn>),
+}
+
+impl Gate {
+    pub(super) fn personal(keys: Keys) -> Self {
+        Self::Personal(keys, Arc::new(Quota::of_owner()))
+    }
+}
+
+/// The sender of an admitted request.
+#[derive(Clone)]
+enum Reader {
+    Owner(Arc<Quota>),
+    Viewer(Arc<Session>),
+}
+
+impl Reader {
+    fn take(&self, usage: Usage) -> Result<OwnedSemaphorePermit, Refusal> {
+        match self {
+            Self::Owner(quota) => quota.take(usage),
+            Self::Viewer(session) => session.quota.take(usage),
+        }
+    }
+
+    fn session(&self) -> Option<&Session> {
+        match self {
+            Self::Owner(_) => None,
+            Self::Viewer(session) => Some(session),
+        }
+    }
+
+    fn is_admitted(&self) -> bool {
+        self.session().is_none_or(Session::is_valid)
+    }
+
+    /// Returns what this reader may see of `latest`. Every page and every event is derived from the result alone.
+    fn view(&self, latest: LatestStatus) -> LatestStatus {
+        match self.session() {
+            Some(session) => latest.view(session.viewer.groups.as_ref(), session.rpc_url.as_deref()),
+            None => latest,
+        }
+    }
+}
+
 /// The state that all HTTP requests share: secrets, the latest status, access to nodes, caches and concurrency limits.
 pub(super) struct Server {
-    keys: Keys,
+    gate: Gate,
+    /// A secret that identifies this server process. It is sent in every page and event but never in a request, so the
+    /// script can detect that another process has taken over the port.
+    run: String,
     watch: Arc<Watch>,
-    backend: Arc<Backend>,
+    backend: Backend,
     selectors: Vec<String>,
     explorer: crate::explorer::Memory,
-    streams: Arc<Semaphore>,
-    pages: Semaphore,
+    rendering: Semaphore,
 }
 
 impl Server {
-    pub(super) fn new(keys: Keys, watch: Arc<Watch>, backend: Arc<Backend>, selectors: Vec<String>) -> Self {
-        Self {
-            keys,
+    pub(super) fn new(gate: Gate, watch: Arc<Watch>, backend: Backend, selectors: Vec<String>) -> anyhow::Result<Self> {
+        Ok(Self {
+            gate,
+            run: random_secret()?,
             watch,
             backend,
             selectors,
             explorer: Default::default(),
-            streams: Arc::new(Semaphore::new(READERS_MAX)),
-            pages: Semaphore::new(READERS_MAX),
-        }
+            rendering: Semaphore::new(RENDERED_MAX),
+        })
     }
 
     pub(super) async fn respond(&self, request: Request<Incoming>) -> Response {
@@ -87,56 +146,75 @@ impl Server {
 
     async fn admitted(&self, request: Request<Incoming>) -> Result<Response, Refusal> {
         let (head, body) = request.into_parts();
+        let language = language(&head.headers);
         let address = Address::parse(head.uri.path_and_query().map_or("/", |it| it.as_str()));
-        let admission = self.keys.admit(&head.method, &head.headers, address.query.get("key"))?;
-        if let Some((kind, text)) = head.uri.path().strip_prefix("/assets/").and_then(assets::find) {
-            return Ok(([(CONTENT_TYPE, kind)], text).into_response());
-        }
-        let form = match admission {
-            Admission::Stranger => return Err(Refusal::Key),
-            Admission::Enter => {
-                // Respond with a page instead of an HTTP redirect, after which a browser that came from another site
-                // would withhold the `SameSite=Strict` cookie.
-                let target = format!("{}#key={}", address.with("key", None), self.keys.key);
-                let page = layout::entrance(language(&head.headers), &target);
-                return Ok(([(SET_COOKIE, self.keys.set_cookie())], Html(page.0)).into_response());
+        let asset = head.uri.path().strip_prefix("/assets/").and_then(assets::find);
+        let asset = asset.map(|(kind, text)| ([(CONTENT_TYPE, kind)], text).into_response());
+        let (reader, form) = match &self.gate {
+            Gate::Personal(keys, quota) => {
+                let admission = keys.admit(&head.method, &head.headers, address.query.get("key"))?;
+                if let Some(asset) = asset {
+                    return Ok(asset);
+                }
+                let form = match admission {
+                    Admission::Stranger => return Err(Refusal::Key),
+                    Admission::Enter => return Ok(enter(keys, language, &address)),
+                    Admission::Read => None,
+                    Admission::Change => Some(read_form(body).await?),
+                };
+                (Reader::Owner(Arc::clone(quota)), form)
             }
-            Admission::Read if head.uri.path() == "/events" => return self.events(),
-            Admission::Read => match remember(&address) {
-                Some(response) => return Ok(response),
-                None => None,
-            },
-            Admission::Change => {
-                let bytes = to_bytes(Body::new(body), FORM_BYTES_MAX).await;
-                let bytes = bytes.map_err(|_| Refusal::TooLarge)?;
-                Some(Fields::parse(&String::from_utf8_lossy(&bytes)))
+            Gate::Shared(sign_in) => {
+                if let Some(asset) = asset {
+                    return Ok(asset);
+                }
+                // No form is ever read here, so nothing can reach the code that votes.
+                match sign_in.admit(&head, &address, language).await {
+                    ControlFlow::Continue(session) => (Reader::Viewer(session), None),
+                    ControlFlow::Break(response) => return Ok(response),
+                }
             }
         };
-        let _permit = self.pages.try_acquire().map_err(|_| Refusal::Busy)?;
-        Ok(self.page(&head.headers, address, form).await)
+        if form.is_none() {
+            if head.uri.path() == "/events" {
+                return self.events(reader);
+            }
+            if let Some(response) = remember(&address) {
+                return Ok(response);
+            }
+        }
+        let _permit = reader.take(Usage::Page)?;
+        let _turn = self.rendering.acquire().await;
+        self.page(reader, &head.headers, address, form).await
     }
 
     /// Opens the stream of server-sent events that tells a page to refresh. One event is sent immediately, to cover
-    /// changes since the page was rendered, and then one for each status change. Events carry only the identifier of
-    /// this server process.
-    fn events(&self) -> Result<Response, Refusal> {
-        let permit = Arc::clone(&self.streams)
-            .try_acquire_owned()
-            .map_err(|_| Refusal::Busy)?;
-        let mut updates = self.watch.subscribe();
-        updates.mark_changed();
-        let state = (updates, permit, self.keys.run.clone());
-        let events = futures::stream::unfold(state, |(mut updates, permit, run)| async move {
-            updates.changed().await.ok()?;
-            let event = Event::default().data(run.as_str());
-            Some((Ok::<_, Infallible>(event), (updates, permit, run)))
-        });
-        Ok(Sse::new(events).into_response())
+    /// changes since the page was rendered. Events carry only the identifier of this server process.
+    fn events(&self, reader: Reader) -> Result<Response, Refusal> {
+        let stream = EventStream {
+            _permit: reader.take(Usage::Stream)?,
+            reader,
+            updates: self.watch.subscribe(),
+            shown: None,
+        };
+        let event = Event::default().data(self.run.as_str());
+        let events =
+            futures::stream::unfold(stream, EventStream::next).map(move |()| Ok::<_, Infallible>(event.clone()));
+        // The header keeps nginx, in front of a shared console, from holding the events back.
+        Ok(([("x-accel-buffering", "no")], Sse::new(events)).into_response())
     }
 
-    async fn page(&self, headers: &HeaderMap, address: Address, form: Option<Fields>) -> Response {
-        let patience = if form.is_some() { ROUTE_TIME_MAX } else { LOADING_AFTER };
-        let latest = self.watch.latest(patience).await;
+    async fn page(
+        &self,
+        reader: Reader,
+        headers: &HeaderMap,
+        address: Address,
+        form: Option<Fields>,
+    ) -> Result<Response, Refusal> {
+        // A download cannot reload itself, as the page does that stands in until the status is known.
+        let must_wait = form.is_some() || address.query.get("format").is_some();
+        let patience = if must_wait { ROUTE_TIME_MAX } else { LOADING_AFTER };
+        let latest = reader.view(self.watch.latest(patience).await);
         let cx = Context {
             status: latest.status,
             recent: latest.recent,
@@ -145,6 +223,7 @@ impl Server {
             now: Timestamp::now(),
             zone: TimeZone::system(),
             selectors: self.selectors.clone(),
+            viewer: reader.session().map(|session| session.viewer.clone()),
         };
         let route = async {
             match &form {
@@ -156,10 +235,20 @@ impl Server {
         let late = |_| Err(anyhow!("no answer within {} s", ROUTE_TIME_MAX.as_secs()));
         let page = match timeout(ROUTE_TIME_MAX, Box::pin(route)).await.unwrap_or_else(late) {
             Ok(Answer::Page(page)) => *page,
-            Ok(Answer::Redirect(path)) => return (StatusCode::SEE_OTHER, [(LOCATION, path)]).into_response(),
+            Ok(Answer::Redirect(path)) => return Ok((StatusCode::SEE_OTHER, [(LOCATION, path)]).into_response()),
             Ok(Answer::Download { name, text }) => {
-                let disposition = format!("attachment; filename=\"{}\"", encode(&name));
-                return ([(CONTENT_DISPOSITION, disposition)], text).into_response();
+                return Ok(([(CONTENT_DISPOSITION, attachment(&name))], text).into_response());
+            }
+            Ok(Answer::Stream {
+                name,
+                media_type,
+                chunks,
+            }) => {
+                let headers = [
+                    (CONTENT_DISPOSITION, attachment(&name)),
+                    (CONTENT_TYPE, media_type.to_owned()),
+                ];
+                return Ok((headers, export(reader, &cx.address, chunks)?).into_response());
             }
             Ok(Answer::NotFound) => troubles::not_found(&cx),
             Err(error) => troubles::failed(&cx, &describe_error(&error), form.is_some()),
@@ -171,10 +260,73 @@ impl Server {
             is_loading: !latest.is_current,
             last_heard: latest.last_heard,
             failure: latest.failure,
-            run: self.keys.run.clone(),
+            run: self.run.clone(),
         };
-        (page.status, Html(layout::document(&cx, &frame, &page).0)).into_response()
+        Ok((page.status, Html(layout::document(&cx, &frame, &page).0)).into_response())
     }
+}
+
+/// The state of one tab's stream of events.
+struct EventStream {
+    reader: Reader,
+    updates: watch::Receiver<LatestStatus>,
+    /// What the reader could see when the last event was sent.
+    shown: Option<LatestStatus>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl EventStream {
+    /// Waits until the reader's view has changed, or [`TICK`] has passed. Returns `None` once the session has ended.
+    ///
+    /// An event for every update would reveal when a hidden group makes blocks.
+    async fn next(mut self) -> Option<((), Self)> {
+        let deadline = Instant::now() + TICK;
+        loop {
+            let latest = self.updates.borrow_and_update().clone();
+            let view = Some(self.reader.view(latest));
+            if view != self.shown {
+                self.shown = view;
+                break;
+            }
+            match timeout_at(deadline, self.updates.changed()).await {
+                Ok(changed) => changed.ok()?,
+                Err(_) => break,
+            }
+        }
+        self.reader.is_admitted().then_some(((), self))
+    }
+}
+
+/// Returns the body of an export, which counts against the reader's quota while it is sent.
+fn export(reader: Reader, address: &Address, chunks: BoxStream<'static, Vec<u8>>) -> Result<Body, Refusal> {
+    let permit = reader.take(Usage::Export)?;
+    if let Some(session) = reader.session() {
+        session.record_export(address);
+    }
+    Ok(Body::from_stream(chunks.map(move |chunk| {
+        let _counted = &permit;
+        // An error breaks the connection, so the browser does not take the part for the whole.
+        reader.is_admitted().then_some(chunk).ok_or("the session has ended")
+    })))
+}
+
+fn attachment(name: &str) -> String {
+    format!("attachment; filename=\"{}\"", encode(name))
+}
+
+async fn read_form(body: Incoming) -> Result<Fields, Refusal> {
+    let bytes = to_bytes(Body::new(body), FORM_BYTES_MAX).await;
+    Ok(Fields::parse(&String::from_utf8_lossy(
+        &bytes.map_err(|_| Refusal::TooLarge)?,
+    )))
+}
+
+/// Answers the request that has the access key of a personal console in its URL. It responds with a page instead of an
+/// HTTP redirect, after which a browser that came from another site would withhold the `SameSite=Strict` cookie.
+fn enter(keys: &Keys, language: Language, address: &Address) -> Response {
+    let target = format!("{}#key={}", address.with("key", None), keys.key);
+    let page = layout::entrance(language, &target, &t!(language, "Open the console", "打开控制台"));
+    ([(SET_COOKIE, keys.set_cookie())], Html(page.0)).into_response()
 }
 
 fn language(headers: &HeaderMap) -> Language {
@@ -189,7 +341,7 @@ fn remember(address: &Address) -> Option<Response> {
     let language = field("lang").and_then(Language::first_of).map(|it| ("lang", it.tag()));
     let theme = field("theme").and_then(Theme::named).map(|it| ("theme", it.name()));
     let (name, value) = language.or(theme)?;
-    let cookie = format!("althing-{name}={value}; Path=/; Max-Age=31536000; HttpOnly; SameSite=Strict");
+    let cookie = format!("althing-{name}={value}; Path=/; Max-Age=31536000; HttpOnly; SameSite=Lax");
     let headers = [(SET_COOKIE, cookie), (LOCATION, address.with(name, None))];
     Some((StatusCode::SEE_OTHER, headers).into_response())
 }
@@ -201,7 +353,11 @@ fn refuse(cx: Language, refusal: Refusal) -> Response {
         "Open the address that the console printed in your terminal. Its key is new at each start.",
         "请打开控制台在终端中打印的地址。每次启动都会生成新的密钥。"
     );
-    let retry = t!(cx, "Close some tabs, and try again.", "请关闭一些标签页后重试。");
+    let retry = t!(
+        cx,
+        "Close some tabs, or wait for your exports to end, and try again.",
+        "请关闭一些标签页，或等待导出结束后重试。"
+    );
     let (title, advice) = match refusal {
         Refusal::Key => (t!(cx, "This browser lacks the key", "此浏览器没有访问密钥"), reopen),
         Refusal::Host => (
@@ -220,7 +376,10 @@ fn refuse(cx: Language, refusal: Refusal) -> Response {
             t!(cx, "The console does not take this request", "控制台不接受此类请求"),
             reopen,
         ),
-        Refusal::Busy => (t!(cx, "The console has too many readers", "控制台的访问者过多"), retry),
+        Refusal::Busy => (
+            t!(cx, "You have too many requests under way", "您正在进行的请求过多"),
+            retry,
+        ),
         Refusal::TooLarge => (
             t!(cx, "The form is too large", "表单过大"),
             t!(
@@ -230,5 +389,6 @@ fn refuse(cx: Language, refusal: Refusal) -> Response {
             ),
         ),
     };
-    (refusal.status(), Html(layout::refusal(cx, &title, &advice).0)).into_response()
+    let page = layout::notice(cx, Tone::Warning, &title, html! { p { (advice) } });
+    (refusal.status(), Html(page.0)).into_response()
 }

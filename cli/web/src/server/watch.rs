@@ -3,7 +3,7 @@
 //! A single loop serves any number of browser tabs. It pauses when nobody has used the status for a while, and resumes
 //! with the next request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use crate::recent::Recent;
 const PERIOD: Duration = Duration::from_millis(500);
 /// The interval after which pages are refreshed even if the status is unchanged, because their charts and relative
 /// times depend on the clock.
-const TICK: Duration = Duration::from_secs(5);
+pub(super) const TICK: Duration = Duration::from_secs(5);
 /// How long a poll may take before pages report a failure. It exceeds [`TICK`], after which even an unchanged status is
 /// published, so a late result always replaces the failure notice.
 const LATE: Duration = Duration::from_secs(8);
@@ -41,6 +41,24 @@ pub(super) struct LatestStatus {
     pub failure: Option<String>,
     /// Whether polling is active. If `false`, the status may be arbitrarily old.
     pub is_current: bool,
+}
+
+impl LatestStatus {
+    /// Returns the part of this status that is about `groups`, or all of it for `None`. If `rpc_url` is given, it becomes
+    /// the base of each group's endpoint.
+    pub(super) fn view(mut self, groups: Option<&BTreeSet<GroupId>>, rpc_url: Option<&str>) -> Self {
+        if let Some(groups) = groups {
+            self.status = Arc::new(self.status.restricted_to(groups));
+            let recent = self.recent.iter().filter(|(id, _)| groups.contains(id));
+            self.recent = Arc::new(recent.map(|(id, blocks)| (*id, blocks.clone())).collect());
+        }
+        if let Some(url) = rpc_url {
+            for group in &mut Arc::make_mut(&mut self.status).groups {
+                group.endpoint = Some(format!("{url}/group/{}", group.id));
+            }
+        }
+        self
+    }
 }
 
 /// Polls the namespace's status on demand, and broadcasts the latest result to its subscribers.

@@ -10,6 +10,7 @@
 #     - {name: localhost/althing/operator, newName: registry.example.com/althing/operator}
 #     - {name: localhost/althing/node, newName: registry.example.com/althing/node}
 #     - {name: localhost/althing/bridge, newName: registry.example.com/althing/bridge}
+#     - {name: localhost/althing/console, newName: registry.example.com/althing/console}
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -33,12 +33,14 @@ const OWN: [(&str, &str); 13] = [
     ("create", "events.events.k8s.io"),
 ];
 /// Permissions that an operator must not have in any namespace.
-const NOWHERE: [(&str, &str); 8] = [
+const NOWHERE: [(&str, &str); 10] = [
     ("create", "pods/exec"),
     ("create", "serviceaccounts/token"),
     ("patch", "ledgernodes.althing.dev"),
     ("create", "ledgergroups.althing.dev"),
     ("create", "roles.rbac.authorization.k8s.io"),
+    ("bind", "clusterroles.rbac.authorization.k8s.io"),
+    ("delete", "rolebindings.rbac.authorization.k8s.io"),
     ("deletecollection", "secrets"),
     ("list", "nodes"),
     ("list", "customresourcedefinitions.apiextensions.k8s.io"),

@@ -45,6 +45,7 @@ mod rotation;
 mod scene;
 mod sdk;
 mod seed_000;
+mod shared_console;
 mod sovereign;
 mod stores;
 mod tenants;
@@ -192,6 +193,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(kubectl::status_why_and_bundle_say_what_a_person_needs),
         case!(programs::both_programs_report_the_same_faults),
         case!(web::a_viewer_sees_the_consortium_and_votes_nothing),
+        case!(shared_console::people_sign_in_and_see_the_groups_of_their_claims),
         case!(web_forms::files_of_the_forms_are_taken_by_kubectl_apply),
         case!(groups::group_is_served_when_another_has_no_quorum),
         case!(groups::a_new_group_over_running_nodes_restarts_nobody),

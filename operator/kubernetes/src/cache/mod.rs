@@ -13,6 +13,7 @@
 //! - A warning that a pod could not be created is dropped once the pod appears.
 
 mod budget;
+mod http_route;
 mod item;
 mod karpenter;
 mod list_throttle;

@@ -12,8 +12,9 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node as Machine, PersistentVolumeClaim, Pod, Secret, Service, ServiceAccount,
 };
-use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::api::networking::v1::{Ingress, NetworkPolicy};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::core::PartialObjectMeta;
 use kube::runtime::watcher;
 use kube::{Api, Client, ResourceExt};
@@ -22,6 +23,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::warn;
 
+use super::http_route::{self, HttpRoute};
 use super::item::{Entry, Item, Kind, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
 use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
@@ -136,6 +138,9 @@ impl WatchBuilder {
         self.children::<PersistentVolumeClaim>(scope, ChildKind::PersistentVolumeClaim);
         self.children::<NetworkPolicy>(scope, ChildKind::NetworkPolicy);
         self.children::<PodDisruptionBudget>(scope, ChildKind::PodDisruptionBudget);
+        self.children::<RoleBinding>(scope, ChildKind::RoleBinding);
+        self.children::<Ingress>(scope, ChildKind::Ingress);
+        self.http_routes(scope);
         self.watch(scope, Kind::Child(ChildKind::StatefulSet), self.owned(), stateful_set);
         self.watch(
             scope,
@@ -183,6 +188,19 @@ impl WatchBuilder {
         });
     }
 
+    /// Starts the watch of HTTPRoutes as soon as the cluster has the Gateway API. Startup does not wait for it.
+    fn http_routes(&mut self, scope: Option<&str>) {
+        let kind = ChildKind::HttpRoute;
+        let read = move |route: &HttpRoute| child(kind, route, None);
+        let reflector = self.reflector(scope, Kind::Child(kind), self.owned(), read);
+        let client = self.client.clone();
+        self.watches.tasks.spawn(async move {
+            http_route::await_api(&client).await;
+            let unawaited = FirstList::begin(&Arc::default(), &Arc::default());
+            reflector.run(Some(unawaited)).await
+        });
+    }
+
     fn watch<K: WatchedResource>(
         &mut self,
         scope: Option<&str>,
@@ -190,7 +208,19 @@ impl WatchBuilder {
         config: watcher::Config,
         read: impl Fn(&K) -> Option<Entry> + Send + Sync + 'static,
     ) {
-        let reflector = Reflector {
+        let reflector = self.reflector(scope, kind, config, read);
+        let first = FirstList::begin(&self.watches.outstanding, &self.watches.first_list);
+        self.watches.tasks.spawn(reflector.run(Some(first)));
+    }
+
+    fn reflector<K: WatchedResource>(
+        &self,
+        scope: Option<&str>,
+        kind: Kind,
+        config: watcher::Config,
+        read: impl Fn(&K) -> Option<Entry> + Send + Sync + 'static,
+    ) -> Reflector<K> {
+        Reflector {
             client: self.client.clone(),
             cache: Arc::clone(&self.cache),
             queue: Arc::clone(&self.queue),
@@ -199,9 +229,7 @@ impl WatchBuilder {
             scope: scope.map(str::to_owned),
             config,
             read: Arc::new(read),
-        };
-        let first = FirstList::begin(&self.watches.outstanding, &self.watches.first_list);
-        self.watches.tasks.spawn(reflector.run(Some(first)));
+        }
     }
 
     /// Starts the watch of the cluster's machines. It reveals drains, during which the operator allows the eviction of

@@ -30,7 +30,13 @@ pub(super) fn conflicts(child: &Child, live: &Value) -> Vec<(String, &'static st
             let other_type = differs(desired, live, "/type").then(|| ("type".to_owned(), RECREATE));
             other_type.into_iter().chain(immutable_data(desired, live)).collect()
         }
-        ChildKind::ServiceAccount | ChildKind::NetworkPolicy | ChildKind::PodDisruptionBudget => vec![],
+        ChildKind::RoleBinding if differs(desired, live, "/roleRef") => vec![("roleRef".to_owned(), RECREATE)],
+        ChildKind::RoleBinding
+        | ChildKind::ServiceAccount
+        | ChildKind::NetworkPolicy
+        | ChildKind::PodDisruptionBudget
+        | ChildKind::Ingress
+        | ChildKind::HttpRoute => vec![],
     }
 }
 

@@ -33,6 +33,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, AgentName};
 use althing_operator::plan::agent::Agents;
+use althing_operator::plan::console;
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::Value;
@@ -259,7 +260,10 @@ impl Writes {
         let complete = children.iter().filter(is_complete);
         let owners: BTreeSet<&str> = complete.map(|child| child.owner.uid.as_str()).collect();
         let unwanted = live.values().filter(|child| {
-            may_be_pruned(child.kind)
+            // The only StatefulSet of a Consortium is that of the shared web console.
+            let is_console =
+                child.kind == ChildKind::StatefulSet && matches!(child.owner(), Some(ObjectRef::Consortium(_)));
+            (may_be_pruned(child.kind) || is_console && child.name == console::NAME)
                 && !wanted.contains_key(&(child.kind, child.name.as_str()))
                 && !child.is_terminating()
                 && child.label(label::MANAGED_BY) == Some(label::ALTHING)
@@ -277,7 +281,10 @@ const fn may_be_pruned(kind: ChildKind) -> bool {
         | ChildKind::Service
         | ChildKind::ConfigMap
         | ChildKind::NetworkPolicy
-        | ChildKind::PodDisruptionBudget => true,
+        | ChildKind::PodDisruptionBudget
+        | ChildKind::RoleBinding
+        | ChildKind::Ingress
+        | ChildKind::HttpRoute => true,
         ChildKind::Secret | ChildKind::PersistentVolumeClaim | ChildKind::StatefulSet => false,
     }
 }

@@ -6,6 +6,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use althing_operator::controller::console;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::ClusterIssuer;
 use serde_json::json;
@@ -20,7 +21,7 @@ pub(super) const REFRESH: Duration = Duration::from_secs(60);
 pub struct ClusterIssuerCache(Mutex<Option<(Instant, Result<ClusterIssuer, String>)>>);
 
 impl ClusterIssuerCache {
-    /// Returns the cluster's issuer or the reason why the API server withholds it, or `None` if no Agency needs it. A
+    /// Returns the cluster's issuer or the reason why the API server withholds it, or `None` if no manifest needs it. A
     /// failure keeps the previous keys.
     ///
     /// # Errors
@@ -32,7 +33,7 @@ impl ClusterIssuerCache {
         manifests: &NamespaceManifests,
     ) -> Result<Option<Result<ClusterIssuer, String>>, WriteError> {
         let mut tokens = manifests.agencies.values().filter_map(|it| it.spec.tokens.as_ref());
-        if tokens.all(|it| it.service_accounts.is_empty()) {
+        if tokens.all(|it| it.service_accounts.is_empty()) && console::declared(manifests).is_none() {
             return Ok(None);
         }
         let previous = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();

@@ -3,12 +3,12 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_operator::controller::backup;
 use althing_operator::controller::bridge::recorded_agents;
+use althing_operator::controller::{backup, console};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::backup::BackupAccess;
-use althing_operator::plan::{GivenAccount, GivenSecret, SecretFaults, SecretLabel};
+use althing_operator::plan::{self, GivenAccount, GivenSecret, SecretFaults, SecretLabel};
 use althing_operator::status::ObjectRef;
 use serde_json::Value;
 
@@ -71,6 +71,12 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
             unmounted.insert((user, secret));
         }
     };
+    if let Some((name, declared)) = console::declared(manifests)
+        && let Some(secret) = &declared.provider.client_secret_name
+    {
+        let user = ObjectRef::Consortium(name.clone());
+        add(user, plan::console::NAME.to_owned(), GivenSecret::client_secret(secret));
+    }
     // The operator generates this key only after it has read the target. Until then, `lacking` holds back restarts.
     let generated = backup::generated_key();
     for name in manifests.nodes.keys() {

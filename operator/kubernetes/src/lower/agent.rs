@@ -18,7 +18,8 @@ use super::context::LoweringContext;
 use super::network::{clients, matching, operators, tcp};
 use super::node::spec;
 use super::pod::{self, port};
-use super::{egress, given, security};
+use super::stateless::Stateless;
+use super::{egress, given};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::{self, label};
 
@@ -121,56 +122,24 @@ impl AgentContext<'_> {
     /// Builds the spec of the StatefulSet of a bridge agent (relayer). Unlike for nodes, Kubernetes replaces the pod by
     /// itself: an agent needs no coordinated restart, because transfers merely wait while it is down.
     fn stateful_set(&self) -> Value {
-        let template = &self.builder.template;
-        let mut labels = template.labels.clone();
-        labels.extend(names::labels(
-            &self.builder.owner.object,
-            self.builder.consortium.as_ref(),
-        ));
-        labels.extend(self.selector());
-        json!({
-            "serviceName": names::agent(self.name),
-            "replicas": 1,
-            // `OrderedReady` would never replace a pod that does not start.
-            "podManagementPolicy": "Parallel",
-            "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}},
-            "revisionHistoryLimit": 3,
-            "selector": matching(self.selector()),
-            "template": {"metadata": {"labels": labels, "annotations": template.annotations}, "spec": self.pod()},
-        })
-    }
-
-    fn pod(&self) -> Value {
-        let template = &self.builder.template;
         let listen = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), PORT);
-        let mut pod = json!({
-            "nodeSelector": Some(&template.node_selector).filter(|it| !it.is_empty()),
-            "tolerations": template.tolerations,
-            "imagePullSecrets": template.image_pull_secrets,
-            "priorityClassName": template.priority_class_name,
-            "serviceAccountName": names::agent(self.name),
-            "automountServiceAccountToken": false,
-            "enableServiceLinks": false,
-            "terminationGracePeriodSeconds": 10,
-            "securityContext": security::context(self.lowering.settings),
-            "containers": [{
+        let workload = Stateless {
+            name: names::agent(self.name),
+            labels: self.selector(),
+            selector: self.selector(),
+            has_api_token: false,
+            container: json!({
                 "name": AGENT_CONTAINER,
                 "image": self.lowering.settings.bridge_image,
-                "imagePullPolicy": "IfNotPresent",
                 "args": althing_bridge_types::arguments(&format!("{FOLDER}/{CONFIG_FILE}"), listen),
                 "ports": [{"name": port::METRICS, "containerPort": PORT, "protocol": "TCP"}],
                 "resources": {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}},
                 "livenessProbe": pod::probe("/livez", 10, 6),
-                "securityContext": pod::restricted(),
-                "terminationMessagePolicy": "FallbackToLogsOnError",
-                "volumeMounts": [{"name": "config", "mountPath": FOLDER, "readOnly": true}],
-            }],
-            "volumes": [{"name": "config", "projected": {"defaultMode": security::file_mode(self.lowering.settings), "sources": self.files()}}],
-        });
-        if let Value::Object(fields) = &mut pod {
-            fields.retain(|_, value| !value.is_null());
-        }
-        pod
+            }),
+            folder: FOLDER,
+            files: self.files(),
+        };
+        workload.stateful_set(&self.builder, self.lowering.settings)
     }
 
     /// Returns the sources of the projected volume with the configuration, keys and JSON-RPC endpoints of a bridge

@@ -25,6 +25,7 @@ mod budget;
 mod bundles;
 mod certificate;
 mod config;
+mod console;
 mod context;
 mod egress;
 mod facts;
@@ -39,6 +40,7 @@ mod process;
 mod security;
 mod service;
 mod stateful_set;
+mod stateless;
 mod store;
 mod vault;
 mod volume;
@@ -53,6 +55,7 @@ use althing_operator::status::ObjectRef;
 pub use agent::AGENT_CONTAINER;
 pub(crate) use budget::{closing_patch, is_open};
 pub use certificate::leaf;
+pub(crate) use console::CONSOLE_CONTAINER;
 pub use context::LoweringContext;
 pub use facts::{LiveFacts, Volume};
 pub(crate) use given::is_given;
@@ -111,6 +114,7 @@ pub fn lower(
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))
         .chain(lowering.agents())
+        .chain(console::children(lowering))
         .chain(backup_pods::of_consortium(lowering).into_iter().flatten())
         .chain(held);
     let mut children = budget.collect(cached, all)?;

@@ -7,11 +7,9 @@ use althing_operator::controller::bridge::recorded_agents;
 use althing_operator::manifest::Manifest;
 use althing_operator::name::{AgentName, BridgeName};
 use althing_operator::plan::agent::{AGENTS_MAX, ObservedAgent};
-use althing_operator::plan::{PodProblem, PodProblemKind};
 
-use super::pods::container_failure;
-use crate::cache::{Item, Kind, NamespaceObjects, ObservedPod, WarningKind};
-use crate::child::ChildKind;
+use super::stateless;
+use crate::cache::{Item, NamespaceObjects, ObservedPod};
 use crate::names;
 use crate::node_client::AgentAnswers;
 
@@ -30,10 +28,7 @@ fn own(objects: &NamespaceObjects) -> Vec<AgentName> {
 }
 
 fn pod<'a>(objects: &'a NamespaceObjects, agent: &AgentName) -> Option<&'a ObservedPod> {
-    match &objects.get(&(Kind::Pod, names::agent_pod(agent)))?.item {
-        Item::Pod(pod) => Some(pod),
-        _ => None,
-    }
+    stateless::pod(objects, &names::agent(agent))
 }
 
 /// Returns the running bridge agents with the IP addresses of their pods, up to `AGENTS_MAX`.
@@ -50,39 +45,10 @@ pub(crate) fn agents(objects: &NamespaceObjects, answers: &AgentAnswers) -> BTre
     let observe = |agent: &AgentName| match (pod(objects, agent), answers.get(agent)) {
         (Some(pod), Some(answer)) if pod.is_running => ObservedAgent::Reports(answer.report.clone()),
         (Some(pod), None) if pod.is_running => ObservedAgent::Silent,
-        (pod, _) => ObservedAgent::Stopped(problem(objects, agent, pod)),
+        _ => ObservedAgent::Stopped(stateless::problem(objects, &names::agent(agent))),
     };
     own(objects)
         .into_iter()
         .map(|agent| (agent.clone(), observe(&agent)))
         .collect()
-}
-
-fn problem(objects: &NamespaceObjects, agent: &AgentName, pod: Option<&ObservedPod>) -> Option<PodProblem> {
-    let warning = |kind, about, name: String| {
-        let uid = &objects.get(&(about, name.clone()))?.uid;
-        match &objects.get(&(Kind::Warning(kind), name))?.item {
-            Item::Warning(_, warning) if warning.object == *uid => Some(warning.message.clone()),
-            _ => None,
-        }
-    };
-    let problem = |kind, message: Option<String>| {
-        Some(PodProblem {
-            kind,
-            message: message?,
-        })
-    };
-    let Some(pod) = pod else {
-        let refusal = warning(
-            WarningKind::PodCreation,
-            ChildKind::StatefulSet.into(),
-            names::agent(agent),
-        );
-        return problem(PodProblemKind::PodRefused, refusal);
-    };
-    let of_kubelet = [WarningKind::SandboxCreation, WarningKind::Mount]
-        .map(|kind| warning(kind, Kind::Pod, names::agent_pod(agent)));
-    problem(PodProblemKind::Unschedulable, pod.unschedulable.clone())
-        .or_else(|| container_failure(pod))
-        .or_else(|| problem(PodProblemKind::PodCannotStart, of_kubelet.into_iter().flatten().next()))
 }

@@ -8,6 +8,7 @@ mod input;
 mod live;
 mod manifests;
 mod pods;
+mod stateless;
 #[cfg(test)]
 mod tests;
 
@@ -61,6 +62,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         cluster_issuer: None,
         // The driver fills this in from the agents' responses.
         agents: BTreeMap::new(),
+        console_problem: stateless::problem(input.objects, althing_operator::plan::console::NAME),
         processes: pods.processes(),
         runs: pods.runs(),
         // The driver fills this in from the operator's settings.

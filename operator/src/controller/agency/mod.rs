@@ -4,7 +4,7 @@
 mod clients;
 mod external;
 pub mod plan;
-mod tokens;
+pub mod tokens;
 pub mod validate;
 
 pub use plan::{AgencyFacts, Orders, plan};

@@ -4,15 +4,23 @@
 //! delay a revocation.
 
 use althing_crds::v1alpha1::{AgencyTokens, ServiceAccountGrant, TokenIssuer, TokenRole};
-use althing_types::tokens::{Grant, Issuer, Rights, Role, TokenPolicy, is_secure_url};
-use althing_types::{Address, GroupId, NodeId};
+use althing_types::tokens::{Grant, Issuer, Rights, Role, TokenPolicy};
+use althing_types::{Address, NodeId};
 
-use crate::controller::{Context, Hold};
-use crate::name::AgencyName;
+use crate::controller::issuer::{check_authorities, check_url, group_named};
+use crate::controller::{Context, Hold, Outcome, console};
+use crate::name::{AgencyName, Namespace};
+use crate::plan::console::NAME as CONSOLE_ACCOUNT;
 use crate::status::Reason;
 
 /// The maximum size of the issuers and grants in JSON. Each node's ConfigMap holds them beside the genesis files.
 const ISSUERS_BYTES_MAX: usize = 64 << 10;
+
+/// Returns the audience that a ServiceAccount's token needs at the nodes of `agency`. It names the agency, so that its
+/// nodes cannot pass a token on to another agency in the cluster.
+pub fn audience(namespace: &Namespace, agency: &AgencyName) -> String {
+    format!("{}/{namespace}/{agency}", althing_crds::GROUP)
+}
 
 /// Returns the token policy of a local agency, and the first fault in its `spec.tokens`. `key` signs the agency's own
 /// tokens, and `account` is its governance account.
@@ -88,31 +96,34 @@ impl Translator<'_> {
         })
     }
 
-    /// Returns the cluster's API server as an issuer, if the agency lists ServiceAccounts and runs on a cluster.
+    /// Returns the cluster's API server as an issuer, if the agency runs on a cluster and has ServiceAccounts to admit:
+    /// those that it lists, and that of the namespace's shared web console.
     fn service_accounts(&mut self, agency: &AgencyName, accounts: &[ServiceAccountGrant]) -> Option<Issuer> {
-        let cluster = self
-            .ctx
-            .observed
-            .cluster_issuer
-            .clone()
-            .filter(|_| !accounts.is_empty())?;
+        let cluster = self.ctx.observed.cluster_issuer.clone()?;
+        let namespace = &self.ctx.manifests.namespace;
+        let grant = |namespace: &str, name: &str, rights| Grant {
+            claim: "sub".to_owned(),
+            value: format!("system:serviceaccount:{namespace}:{name}"),
+            rights,
+        };
+        let mut grants = vec![];
+        for account in accounts {
+            let rights = self.rights(account.role, account.groups.as_deref());
+            grants.push(grant(&account.namespace, &account.name, rights));
+        }
+        let console = console::desired(self.ctx);
+        grants.extend(console.map(|it| grant(namespace.as_str(), CONSOLE_ACCOUNT, it.config.rights())));
+        if grants.is_empty() {
+            return None;
+        }
         let unavailable = |why| {
-            Hold::pending(
-                Reason::DependencyNotReady,
-                format!("spec.tokens.serviceAccounts: {why}"),
-            )
+            let text = format!("the nodes cannot accept the tokens of ServiceAccounts: {why}");
+            Hold::pending(Reason::DependencyNotReady, text)
         };
         let cluster = self.check(cluster.map_err(unavailable))?;
-        let grants = accounts.iter().map(|account| Grant {
-            claim: "sub".to_owned(),
-            value: format!("system:serviceaccount:{}:{}", account.namespace, account.name),
-            rights: self.rights(account.role, account.groups.as_deref()),
-        });
-        let grants = grants.collect();
         Some(Issuer {
             url: cluster.url,
-            // The audience names the agency, so that its nodes cannot pass a token on to another agency in the cluster.
-            audience: format!("{}/{}/{agency}", althing_crds::GROUP, self.ctx.manifests.namespace),
+            audience: audience(namespace, agency),
             keys: Some(cluster.keys),
             ca_certificates: None,
             grants,
@@ -120,58 +131,37 @@ impl Translator<'_> {
     }
 
     fn rights(&mut self, role: TokenRole, groups: Option<&[String]>) -> Rights {
-        let manifests = self.ctx.manifests;
-        let id_of = |name: &String| {
-            let group = manifests.groups.get(name.as_str());
-            let id = group.and_then(|it| GroupId::try_from(u32::try_from(it.spec.group_id).ok()?).ok());
-            id.ok_or_else(|| {
-                Hold::field(
-                    "spec.tokens",
-                    format!("the group {name:?}"),
-                    "the names of Groups in this namespace",
-                )
-            })
-        };
+        let ctx = self.ctx;
+        let mut known = |name: &String| self.check(group_named(ctx, "spec.tokens", name));
         Rights {
             role: match role {
                 TokenRole::Read => Role::Read,
                 TokenRole::Send => Role::Send,
             },
-            groups: groups.map(|names| names.iter().filter_map(|name| self.check(id_of(name))).collect()),
+            groups: groups.map(|names| names.iter().filter_map(&mut known).collect()),
         }
     }
 }
 
-fn check_issuer(issuer: &TokenIssuer) -> Result<(), Hold> {
+fn check_issuer(issuer: &TokenIssuer) -> Outcome<()> {
     let field = |name| format!("spec.tokens.issuers[url={:?}].{name}", issuer.url);
-    if let Some(keys) = &issuer.keys {
-        let set: serde_json::Value = serde_json::from_str(keys).unwrap_or_default();
-        let is_public =
-            |key: &serde_json::Value| key.get("kty").is_some() && key.get("d").or_else(|| key.get("k")).is_none();
-        if !set["keys"]
-            .as_array()
-            .is_some_and(|keys| !keys.is_empty() && keys.iter().all(is_public))
-        {
-            return Err(Hold::field(
-                &field("keys"),
-                "something else",
-                "a JSON Web Key Set with only public keys",
-            ));
-        }
-    } else if !is_secure_url(&issuer.url) {
-        return Err(Hold::field(
-            &field("url"),
-            "no such URL",
-            "a URL with https://, or with http:// on a loopback address",
-        ));
+    match &issuer.keys {
+        Some(keys) => check_keys(&field("keys"), keys)?,
+        None => check_url(&field("url"), &issuer.url)?,
     }
-    let authorities = issuer.ca_certificates.as_deref();
-    if authorities.is_some_and(|pem| !althing_key_files::certificates(pem.as_bytes()).is_ok_and(|it| !it.is_empty())) {
-        return Err(Hold::field(
-            &field("caCertificates"),
+    check_authorities(&field("caCertificates"), issuer.ca_certificates.as_deref())
+}
+
+fn check_keys(field: &str, keys: &str) -> Outcome<()> {
+    let set: serde_json::Value = serde_json::from_str(keys).unwrap_or_default();
+    let is_public =
+        |key: &serde_json::Value| key.get("kty").is_some() && key.get("d").or_else(|| key.get("k")).is_none();
+    match set["keys"].as_array() {
+        Some(keys) if !keys.is_empty() && keys.iter().all(is_public) => Ok(()),
+        _ => Err(Hold::field(
+            field,
             "something else",
-            "certificates in PEM",
-        ));
+            "a JSON Web Key Set with only public keys",
+        )),
     }
-    Ok(())
 }

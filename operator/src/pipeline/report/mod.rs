@@ -19,7 +19,7 @@ use jiff::Timestamp;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RevocationList};
-use crate::controller::{Context, Hold, Outcome, progress, restore};
+use crate::controller::{Context, Hold, Outcome, console, progress, restore};
 use crate::governance::VotePlan;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::accepted::Refusals;
@@ -164,7 +164,8 @@ impl StatusContext<'_> {
 
     fn consortium(&self, name: &ConsortiumName, chain: &Outcome<ChainFacts>) -> ObjectStatus {
         let object = ObjectRef::Consortium(name.clone());
-        let held = chain.as_ref().ok().and_then(|chain| chain.held.clone());
+        let held = chain.as_ref().ok();
+        let held = held.and_then(|chain| chain.held.clone().or_else(|| console::fault(self.ctx, name)));
         let mut found = progress_conditions(&held.map_or_else(|| progress(chain), Hold::progress)).to_vec();
         let mut facts = self.last_facts(&object);
         match chain {
@@ -185,6 +186,11 @@ impl StatusContext<'_> {
         let mut status = self.status(object, found, facts);
         if let Some(id) = restore::open(self.ctx) {
             status.add_note(&restore::how_to_complete(id));
+        }
+        // The ledgers do not depend on the console's pod, so it leaves the Consortium ready.
+        let has_console = console::declared(self.ctx.manifests).is_some_and(|(owner, _)| owner == name);
+        if let Some(problem) = self.ctx.observed.console_problem.as_ref().filter(|_| has_console) {
+            status.add_note(&format!("the web console does not run: {}", problem.message));
         }
         status
     }

@@ -1,6 +1,7 @@
 //! The shape of lowered children, and the changes that must not affect them.
 
 mod agents;
+mod console;
 mod given;
 mod hostile;
 mod inherited_backups;

@@ -1,84 +1,10 @@
-//! Renders the problems that `doctor` finds, and notices about parts of the namespace's status that could not be read.
+//! The Chinese headlines of findings.
 
 use althing_bridge_types::Cause;
-use althing_cli::doctor::{Finding, Symptom};
-use althing_cli::status::Gap;
-use althing_operator::severity::Severity;
-use maud::{Markup, html};
-
-use crate::context::Context;
-use crate::t;
-use crate::ui::{self, ROWS_MAX, Tone};
-use crate::words::Language;
-
-pub(crate) const fn tone(finding: &Finding) -> Tone {
-    match finding.severity {
-        Severity::Problem => Tone::Bad,
-        Severity::Warning => Tone::Warning,
-    }
-}
-
-/// Renders a list of `doctor` findings. Findings that differ only in their location, such as six stopped nodes, are
-/// merged into one item.
-pub(crate) fn list(cx: &Context, findings: &[&Finding]) -> Markup {
-    let mut items: Vec<(&Finding, Vec<String>)> = vec![];
-    for finding in findings {
-        let key = |it: &Finding| (it.symptom.clone(), it.why.clone(), it.commands.clone());
-        match items.iter_mut().find(|(first, _)| key(first) == key(finding)) {
-            Some((_, locations)) => locations.push(finding.location.to_string()),
-            None => items.push((finding, vec![finding.location.to_string()])),
-        }
-    }
-    html! {
-        ul.list {
-            @for (finding, locations) in items.iter().take(ROWS_MAX) { (item(cx, finding, locations)) }
-            @if items.len() > ROWS_MAX {
-                li.stack {
-                    (t!(cx, "This command lists the others too:", "以下命令会列出其余各项："))
-                    (ui::command(cx, &format!("{} doctor", cx.status.platform.program())))
-                }
-            }
-        }
-    }
-}
-
-fn item(cx: &Context, finding: &Finding, locations: &[String]) -> Markup {
-    let details = html! {
-        @if cx.language != Language::English { p.strong lang="en" { (finding.what) } }
-        // The manifest parser's error is not shown, because it may quote a Secret.
-        @if finding.symptom != Symptom::ManifestsUnreadable { p.muted.lines lang="en" { (finding.why) } }
-        p.lines lang="en" { (finding.advice) }
-    };
-    let is_short = finding.why.len() + finding.advice.len() < 400;
-    let headline = headline(cx.language, &finding.symptom);
-    let severity = match finding.severity {
-        Severity::Problem => t!(cx, "Problem: ", "问题："),
-        Severity::Warning => t!(cx, "Warning: ", "警告："),
-    };
-    html! {
-        li.finding data-key=(finding.location) {
-            (ui::icon(tone(finding)))
-            div.stack {
-                h3 { span.unseen { (severity) } (ui::name(locations.join(", "))) (t!(cx, ": ", "：")) (headline) }
-                // The details are not translated, because they quote English text from logs, nodes and the operator.
-                @if is_short && cx.language == Language::English { (details) } @else {
-                    details { summary { (t!(cx, "Cause and remedy", "原因与处理方法（英文原文）")) } div.stack { (details) } }
-                }
-                @for command in &finding.commands { (ui::command(cx, command)) }
-            }
-        }
-    }
-}
-
-pub(crate) fn headline(language: Language, symptom: &Symptom) -> String {
-    match language {
-        Language::English => symptom.to_string(),
-        Language::Chinese => in_chinese(symptom),
-    }
-}
+use althing_cli::doctor::Symptom;
 
 /// Returns the Chinese headline for a symptom. The English one comes from the `Display` implementation of [`Symptom`].
-fn in_chinese(symptom: &Symptom) -> String {
+pub(super) fn headline(symptom: &Symptom) -> String {
     let fixed = match symptom {
         Symptom::PortTaken { port } => return format!("端口 {port} 已被占用"),
         Symptom::Silent { pid: None } => "正在运行，但没有响应",
@@ -181,95 +107,9 @@ fn in_chinese(symptom: &Symptom) -> String {
         Symptom::OperatorRefuses => "控制器不进行任何修复",
         Symptom::Unexamined => "未检查其对端、时钟和磁盘",
         Symptom::Condition { reason: None, .. } => "控制器尚未处理其清单",
-        Symptom::Condition { .. } => "控制器报告该对象未达到预期状态",
+        Symptom::Condition {
+            reason: Some(reason), ..
+        } => super::reasons::in_chinese(*reason).0,
     };
     fixed.to_owned()
-}
-
-/// Returns a warning that the list of pending governance changes may be incomplete, if the manifests cannot be read. A
-/// change that only the manifests propose is then unknown until somebody votes for it.
-pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
-    cx.status.gaps.iter().find(|it| matches!(it, Gap::Manifests(_)))?;
-    let text = t!(
-        cx,
-        "A change that the manifests declare may wait for your vote.",
-        "清单中声明的变更可能正在等待您的投票。"
-    );
-    let body = html! { p { (text) } (unread_manifests(cx)) };
-    Some(ui::callout(Tone::Warning, t!(cx, "Not known", "无法确定"), body))
-}
-
-/// Renders the advice to run `althing up` to see why the manifests cannot be read. It replaces the parser's error,
-/// which may quote a Secret.
-pub(crate) fn unread_manifests(cx: &Context) -> Markup {
-    let advice = t!(
-        cx,
-        "This command names the fault, and applies them once it is fixed:",
-        "以下命令会指出错误，并在错误修正后应用清单："
-    );
-    html! { p { (advice) } (ui::command(cx, "althing up")) }
-}
-
-/// Renders a notice about a part of the status that could not be read. If a Kubernetes permission is missing, the
-/// notice names it.
-pub(crate) fn gap(cx: &Context, gap: &Gap) -> Markup {
-    let (title, right) = match gap {
-        Gap::PortForward => (
-            t!(
-                cx,
-                "You see the operator's last statuses. Heights, links, blocks and votes need the nodes.",
-                "当前显示的是控制器最近记录的状态。块高、连接、区块和投票需要直接询问节点。"
-            ),
-            Some("get, create pods/portforward".to_owned()),
-        ),
-        Gap::GovernanceKey { agency, secret } => (
-            t!(cx, "You cannot vote as {agency}", "您无法代表 {agency} 投票"),
-            Some(format!("get secrets/{secret}")),
-        ),
-        Gap::CertificateSecrets => (
-            t!(
-                cx,
-                "The certificates of clients and listeners are not shown",
-                "未显示客户端和监听端口的证书"
-            ),
-            Some("get secrets".to_owned()),
-        ),
-        Gap::Manifests(_) => {
-            let title = t!(cx, "The manifests cannot be read", "无法读取清单");
-            return ui::callout(Tone::Warning, title, unread_manifests(cx));
-        }
-        Gap::Entry { .. } => (
-            t!(
-                cx,
-                "A declared change names something unknown",
-                "已声明的变更引用了未知对象"
-            ),
-            None,
-        ),
-        Gap::Chain { group, .. } => (
-            t!(
-                cx,
-                "The state of group {group} cannot be read",
-                "无法读取群组 {group} 的状态"
-            ),
-            None,
-        ),
-        Gap::Other(_) => (
-            t!(
-                cx,
-                "A part of the namespace cannot be read",
-                "无法读取命名空间的部分内容"
-            ),
-            None,
-        ),
-    };
-    let Some(right) = right else {
-        return ui::callout(Tone::Warning, title, html! { p { (ui::foreign(gap.to_string())) } });
-    };
-    let advice = t!(
-        cx,
-        "An administrator of the namespace can give you the right: ",
-        "命名空间的管理员可以授予您所需的权限："
-    );
-    ui::callout(Tone::Info, title, html! { p { (advice) code { (right) } } })
 }

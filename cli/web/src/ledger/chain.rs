@@ -1,10 +1,10 @@
-//! The explorer's JSON-RPC client for one group, and the types of the responses. Method names are always string
+//! The console's JSON-RPC client for one group, and the types of the responses. Method names are always string
 //! literals, and never come from the browser's request.
 
 use std::fmt;
 use std::str::FromStr;
 
-use althing_cli::console::decoding::{Log, hashes, system_contract};
+use althing_cli::console::decoding::{HASH_PROBE, HashFn, Log, hashes, system_contract};
 use althing_cli::status::{GroupState, NamespaceStatus};
 use althing_operator::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};
@@ -19,11 +19,18 @@ use crate::backend::Backend;
 /// The position of a transaction or event in the ledger: a block height and an index within that block. URLs write it
 /// as `42-7`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-pub(super) struct Position {
+pub(crate) struct Position {
     #[serde(rename = "blockNumber", deserialize_with = "quantity")]
     pub height: u64,
     #[serde(rename = "transactionIndex", deserialize_with = "quantity")]
     pub index: u64,
+}
+
+impl Position {
+    /// Returns the first position in the block at `height`.
+    pub(crate) const fn start_of(height: u64) -> Self {
+        Self { height, index: 0 }
+    }
 }
 
 impl fmt::Display for Position {
@@ -47,16 +54,19 @@ impl FromStr for Position {
 /// One page of transactions as returned by `althing_getTransactions`, with the position at which the next page starts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Listing {
+pub(crate) struct Listing {
     pub transactions: Vec<Summary>,
     pub next: Option<Position>,
     pub indexed_from: Option<U256>,
+    /// Whether the list ends early, because no reachable node has its older blocks.
+    #[serde(skip)]
+    pub is_pruned: bool,
 }
 
 /// The summary of one transaction in a response of `althing_getTransactions`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Summary {
+pub(crate) struct Summary {
     pub hash: B256,
     #[serde(flatten)]
     pub position: Position,
@@ -65,6 +75,7 @@ pub(super) struct Summary {
     pub from: Address,
     pub to: Option<Address>,
     pub contract_address: Option<Address>,
+    pub value: U256,
     pub selector: Bytes,
     #[serde(deserialize_with = "quantity")]
     pub input_bytes: u64,
@@ -75,7 +86,7 @@ pub(super) struct Summary {
 /// A block header as returned by FISCO's `getBlockHeaderByNumber`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Header {
+pub(crate) struct Header {
     pub number: u64,
     pub hash: B256,
     pub parent_hash: B256,
@@ -94,7 +105,7 @@ pub(super) struct Header {
 
 /// One signature of a block, reduced to the signer's index in the header's `sealer_list`.
 #[derive(Clone, Debug, Deserialize)]
-pub(super) struct Signature {
+pub(crate) struct Signature {
     #[serde(deserialize_with = "quantity")]
     pub index: u64,
 }
@@ -103,7 +114,7 @@ pub(super) struct Signature {
 /// output.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Receipt {
+pub(crate) struct Receipt {
     #[serde(deserialize_with = "quantity")]
     pub block_number: u64,
     #[serde(deserialize_with = "quantity")]
@@ -117,26 +128,33 @@ pub(super) struct Receipt {
     pub logs: Vec<Log>,
 }
 
-pub(super) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
+pub(crate) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     U256::deserialize(deserializer).map(|number| number.saturating_to())
+}
+
+/// Builds the request whose response is a [`Listing`].
+pub(super) fn list_request(account: Option<Address>, before: Option<Position>, limit: u64) -> Request {
+    let before = before.map(|it| json!({"blockNumber": it.height, "transactionIndex": it.index}));
+    let query = json!([{"account": account, "before": before, "limit": limit}]);
+    ("althing_getTransactions", query)
 }
 
 /// A client for reading one group's ledger through the namespace's nodes.
 #[derive(Clone, Copy)]
-pub(super) struct Chain<'a> {
+pub(crate) struct Chain<'a> {
     pub backend: &'a Backend,
     pub status: &'a NamespaceStatus,
     pub group: &'a GroupState,
 }
 
 impl Chain<'_> {
-    pub(super) fn id(&self) -> u32 {
+    pub(crate) fn id(&self) -> u32 {
         self.group.id.get()
     }
 
     /// Sends a batch to the group's preferred node (`source`), and retries on the namespace's other members any request
     /// for blocks or state that it lacks. Fails only if the preferred node does not answer the batch at all.
-    pub(super) async fn batch(&self, requests: Vec<Request>) -> anyhow::Result<Answers> {
+    pub(crate) async fn batch(&self, requests: Vec<Request>) -> anyhow::Result<Answers> {
         let id = self.group.id;
         let mut answers = Answers::new(requests);
         if let Some(body) = answers.open_requests() {
@@ -153,7 +171,7 @@ impl Chain<'_> {
 
     /// Returns the nodes to fall back on: the group's running members in this namespace other than the preferred node,
     /// the most up-to-date first.
-    fn other_members(&self) -> Vec<&NodeName> {
+    pub(super) fn other_members(&self) -> Vec<&NodeName> {
         let mut hosts: Vec<_> = self.status.hosts(self.group.id).collect();
         hosts.retain(|(_, member)| member.height.is_some() && !member.is_outside() && !member.halted);
         hosts.sort_by_key(|(_, member)| member.lag);
@@ -161,7 +179,7 @@ impl Chain<'_> {
         names.filter(|name| self.group.source.as_ref() != Some(name)).collect()
     }
 
-    pub(super) async fn ask<T: DeserializeOwned>(&self, request: Request) -> anyhow::Result<T> {
+    pub(crate) async fn ask<T: DeserializeOwned>(&self, request: Request) -> anyhow::Result<T> {
         let method = request.0;
         self.batch(vec![request])
             .await?
@@ -171,19 +189,31 @@ impl Chain<'_> {
 
     /// Lists up to `limit` transactions, newest first, optionally only those of `account` and those before the position
     /// `before`.
-    pub(super) async fn list(
+    pub(crate) async fn list(
         &self,
         account: Option<Address>,
         before: Option<Position>,
         limit: u64,
     ) -> anyhow::Result<Listing> {
-        let before = before.map(|it| json!({"blockNumber": it.height, "transactionIndex": it.index}));
-        let query = json!([{"account": account, "before": before, "limit": limit}]);
-        self.ask(("althing_getTransactions", query)).await
+        self.ask(list_request(account, before, limit)).await
+    }
+
+    /// Returns the height of the newest block.
+    pub(crate) async fn head(&self) -> anyhow::Result<u64> {
+        Ok(self.ask::<U256>(("eth_blockNumber", json!([]))).await?.saturating_to())
+    }
+
+    /// Returns the hash function with which the group's contracts compute selectors and topics (`evmHash`).
+    pub(crate) async fn evm_hash(&self) -> anyhow::Result<HashFn> {
+        let probe = Address::repeat_byte(0xee).to_string();
+        let call = json!([{"to": probe}, "latest", {probe.as_str(): {"code": HASH_PROBE}}]);
+        let found: B256 = self.ask(("eth_call", call)).await?;
+        let hash = hashes().into_iter().find(|hash| hash(&[]) == found);
+        hash.context("the group's evmHash is unknown")
     }
 
     /// Builds the JSON-RPC request for a read-only contract call. Its response deserialises to a [`Receipt`].
-    pub(super) fn call(&self, from: Address, to: Address, input: Vec<u8>) -> Request {
+    pub(crate) fn call(&self, from: Address, to: Address, input: Vec<u8>) -> Request {
         (
             "call",
             json!([self.id(), {"from": from, "to": to, "data": Bytes::from(input)}]),
@@ -192,7 +222,7 @@ impl Chain<'_> {
 
     /// Makes read-only calls of system contracts in one batch, each given as address, function name and arguments.
     /// Returns each call's decoded results, which are empty if that call failed.
-    pub(super) async fn system<const N: usize>(
+    pub(crate) async fn system<const N: usize>(
         &self,
         calls: [(Address, &'static str, Vec<String>); N],
     ) -> anyhow::Result<[Vec<Value>; N]> {
@@ -221,6 +251,6 @@ impl Chain<'_> {
 
 /// Deserialises the JSON string that a system contract returned as its first result. Returns `None` if it is missing or
 /// malformed.
-pub(super) fn inner_json<T: DeserializeOwned>(values: &[Value]) -> Option<T> {
+pub(crate) fn inner_json<T: DeserializeOwned>(values: &[Value]) -> Option<T> {
     serde_json::from_str(values.first()?.as_str()?).ok()
 }

@@ -1,0 +1,222 @@
+//! The shared web console of docs/shared-console.md, with a real OpenID Connect provider and Chromium.
+
+use std::process::Stdio;
+
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::{Ledger, Operator};
+use althing_e2e::{Manifests, PATIENCE, repository, run};
+use anyhow::{Context, ensure};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, Command};
+
+use super::consortium::{CONVERGENCE, RESOURCES, whole};
+
+const CONSORTIUM: &str = "consortium/trade";
+const OBJECTS: &str = "statefulset,service,serviceaccount,rolebinding,networkpolicy,ingress";
+
+pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case) -> anyhow::Result<()> {
+    let operator = Operator::start(&case).await?;
+    let mut login = Login::start(&case).await?;
+    let manifests = Manifests {
+        restricts_reading: true,
+        ..Manifests::uniform(1, 2)
+    };
+    let small = format!("spec: {{agency: agency-a, resources: {RESOURCES}, storage: {{size: 1Gi}}}}");
+    case.apply(&manifests.render().replace("spec: {agency: agency-a}", &small))
+        .await?;
+    case.patch("agency/agency-a", &json!({"spec": {"approval": "Manual"}}))
+        .await?;
+
+    // The console gets no Secret that is not labelled for it.
+    let secret = [
+        "create",
+        "secret",
+        "generic",
+        "login",
+        "--from-literal=client-secret=a secret/+%",
+    ];
+    case.kubectl(&secret).await?;
+    case.patch(CONSORTIUM, &json!({"spec": {"console": login.console()}}))
+        .await?;
+    says(&case, "althing.dev/secret-of=consortium.trade").await?;
+    ensure!(
+        objects(&case).await?.is_empty(),
+        "the console runs with a foreign Secret"
+    );
+    case.kubectl(&["label", "secret/login", "althing.dev/secret-of=consortium.trade"])
+        .await?;
+    whole(&case, CONVERGENCE).await?;
+    let ready = ["rollout", "status", "statefulset/althing-console", "--timeout=170s"];
+    case.kubectl(&ready).await?;
+    let ingress = [
+        "get",
+        "ingress/althing-console",
+        "--output=jsonpath={.spec.rules[0].host}",
+    ];
+    ensure!(case.kubectl(&ingress).await? == "console.example");
+
+    let change = json!({"systemConfig": [{"key": "tx_count_limit", "value": "900", "change": 1}]});
+    case.patch("ledgergroup/group-1", &json!({"spec": {"agreed": change}}))
+        .await?;
+    let service = case.get("service/althing-console").await?.context("the Service")?;
+    login.forward_to(&service["spec"]["clusterIP"]).await?;
+    let ledger = Ledger::new(&case, 1, &["node-0"]).for_application_of("agency-a");
+    let rpc = ledger.rpc("node-0").await?;
+    let mut people = Command::new("node");
+    people.args(["shared.mjs", &login.origin, &login.issuer, rpc.url()]);
+    run(
+        people.current_dir(repository().join("e2e/clients/browser")),
+        PATIENCE * 5,
+    )
+    .await?;
+
+    let log = case.kubectl(&["logs", "althing-console-0"]).await?;
+    for [audit, detail] in [
+        ["sign_in", "alice"],
+        ["export", "bob"],
+        ["sign_in_refused", "carol"],
+        ["sign_in_refused", "replayed"],
+    ] {
+        let is_line = |line: &str| line.contains(&format!(r#""audit":"{audit}""#)) && line.contains(detail);
+        ensure!(log.lines().any(is_line), "no {audit} with {detail} in {log}");
+    }
+    ensure!(!log.contains("eyJ"), "a token is in the log: {log}");
+    account_only_reads(&case).await?;
+
+    // This cluster has no Gateway API.
+    let route = json!({"spec": {"console": {"httpRoute": {"gateway": "public"}}}});
+    case.patch(CONSORTIUM, &route).await?;
+    says(&case, "HTTPRoute").await?;
+    case.patch(CONSORTIUM, &json!({"spec": {"console": null}})).await?;
+    case.eventually("the console to be removed", CONVERGENCE, || async {
+        let left = objects(&case).await?;
+        ensure!(left.is_empty(), "{left}");
+        Ok(())
+    })
+    .await?;
+    operator.stop().await
+}
+
+/// Checks that the console's ServiceAccount can neither read a key nor change anything.
+async fn account_only_reads(case: &Case) -> anyhow::Result<()> {
+    let account = format!("--as=system:serviceaccount:{}:althing-console", case.namespace());
+    case.kubectl(&[&account, "get", "ledgergroups"]).await?;
+    let suspend = r#"--patch={"spec":{"suspend":true}}"#;
+    for refused in [
+        &["get", "secret/agency-a-governance"][..],
+        &["get", "secret/agency-a-admin-key"],
+        &["get", "secret/node-0-key"],
+        &["get", "secrets"],
+        &["patch", "ledgernode/node-0", "--type=merge", suspend],
+        &["patch", CONSORTIUM, "--type=merge", suspend],
+        &["delete", "ledgergroup/group-1"],
+        &["delete", "configmap/node-0-config"],
+        &["exec", "node-0-0", "--", "/althing-node", "--version"],
+    ] {
+        let outcome = case.kubectl(&[&[account.as_str()], refused].concat()).await;
+        let error = outcome.err().map(|error| format!("{error:#}")).unwrap_or_default();
+        ensure!(error.contains("forbidden"), "{refused:?} was not forbidden: {error}");
+    }
+    let pod = case.get("pod/althing-console-0").await?.context("the console's pod")?;
+    let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
+    let sources = volumes
+        .flat_map(|volume| volume["projected"]["sources"].as_array())
+        .flatten();
+    let secrets: Vec<_> = sources.filter_map(|source| source["secret"]["name"].as_str()).collect();
+    ensure!(secrets == ["login"], "the pod mounts {secrets:?}");
+    Ok(())
+}
+
+/// Returns the console's objects that exist, one on each line.
+async fn objects(case: &Case) -> anyhow::Result<String> {
+    let named = "--field-selector=metadata.name=althing-console";
+    case.kubectl(&["get", OBJECTS, named, "--output=name"]).await
+}
+
+/// Waits until a condition of the Consortium contains `text`.
+async fn says(case: &Case, text: &str) -> anyhow::Result<()> {
+    case.eventually(text, CONVERGENCE, || async {
+        let consortium = case.get(CONSORTIUM).await?.context("the Consortium")?;
+        let conditions = consortium["status"]["conditions"].to_string();
+        ensure!(conditions.contains(text), "{conditions}");
+        Ok(())
+    })
+    .await
+}
+
+/// The provider, and the proxy before the console (`login.mjs`).
+struct Login {
+    process: Child,
+    origin: String,
+    issuer: String,
+    certificate: String,
+    _folder: TempDir,
+}
+
+impl Login {
+    async fn start(case: &Case) -> anyhow::Result<Self> {
+        let cluster = case
+            .target()
+            .cluster()
+            .context("this case needs a cluster of this machine")?;
+        let host = cluster.network().gateway().to_string();
+        let identity = rcgen::generate_simple_self_signed([host.clone()])?;
+        let folder = tempfile::tempdir()?;
+        std::fs::write(folder.path().join("tls.crt"), identity.cert.pem())?;
+        std::fs::write(folder.path().join("tls.key"), identity.signing_key.serialize_pem())?;
+        let mut process = Command::new("node")
+            .args(["login.mjs", &host])
+            .arg(folder.path())
+            .current_dir(repository().join("e2e/clients/js"))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()?;
+        let mut lines = BufReader::new(process.stdout.take().context("the provider's output")?).lines();
+        let ready = loop {
+            let line = lines.next_line().await?.context("the provider has ended")?;
+            if let Some(urls) = line.strip_prefix("ready ") {
+                break urls.to_owned();
+            }
+        };
+        // The provider goes on printing notices, and would end at a closed pipe.
+        tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
+        let (origin, issuer) = ready.split_once(' ').context("two URLs")?;
+        Ok(Self {
+            process,
+            origin: origin.to_owned(),
+            issuer: issuer.to_owned(),
+            certificate: identity.cert.pem(),
+            _folder: folder,
+        })
+    }
+
+    /// Returns the `spec.console` that uses this provider.
+    fn console(&self) -> Value {
+        json!({
+            "url": self.origin,
+            "rpcUrl": "https://rpc.example",
+            "provider": {
+                "url": self.issuer,
+                "clientId": "althing",
+                "clientSecretName": "login",
+                "caCertificates": self.certificate,
+                "scopes": ["profile", "groups"],
+            },
+            "grants": [
+                {"claim": "groups", "value": "operators"},
+                {"claim": "groups", "value": "auditors", "groups": ["group-1"]},
+                {"claim": "groups", "value": "traders", "groups": ["group-2"]},
+            ],
+            "ingress": {},
+        })
+    }
+
+    async fn forward_to(&mut self, address: &Value) -> anyhow::Result<()> {
+        let line = format!("{}\n", address.as_str().context("the Service's address")?);
+        let input = self.process.stdin.as_mut().context("the proxy's input")?;
+        Ok(input.write_all(line.as_bytes()).await?)
+    }
+}
