@@ -203,7 +203,7 @@ pub(super) fn form(view: View<'_>, tab: Tab) -> Markup {
                 (text("event", t!(view, "Event", "事件")))
             }
             (text("account", t!(view, "Account", "账户")))
-            (time("since", t!(view, "From", "开始时间")))
+            (time("since", t!(view, "Since", "开始时间")))
             (time("until", t!(view, "Before", "截止时间（不含）")))
             button.button { (t!(view, "Filter", "筛选")) }
         }

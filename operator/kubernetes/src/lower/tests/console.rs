@@ -10,7 +10,7 @@ use crate::child::ChildKind;
 use crate::diff::writes;
 use crate::testing::{Fixture, applied};
 
-fn with_console(grants: Value, url: &str) -> Fixture {
+pub(super) fn with_console(grants: Value, url: &str) -> Fixture {
     let console = json!({
         "url": url, "provider": {"url": "https://login.bank.example", "clientId": "$(HOME)"}, "grants": grants,
         "ingress": {"annotations": {"cert-manager.io/cluster-issuer": "bank"}}, "httpRoute": {"gateway": "public"},
@@ -26,7 +26,7 @@ fn with_console(grants: Value, url: &str) -> Fixture {
     fixture
 }
 
-fn auditors_of(groups: &[&str]) -> Value {
+pub(super) fn auditors_of(groups: &[&str]) -> Value {
     json!([{"claim": "groups", "value": "auditors", "groups": groups}])
 }
 

@@ -72,8 +72,15 @@ fn the_sample_lowers_to_these_objects() {
         .map(|child| format!("{} {}", child.kind, child.name))
         .collect();
     insta::assert_snapshot!("all", names.join("\n"));
+    // Some kinds exist only for a shared console, which the sample does not have.
+    let with_console =
+        console::with_console(console::auditors_of(&["group-1"]), "https://ledger.bank.example").children();
     for kind in ChildKind::ALL {
-        insta::assert_snapshot!(kind.kind(), yaml(&children, kind));
+        let has_kind = children.iter().any(|child| child.kind == kind);
+        insta::assert_snapshot!(
+            kind.kind(),
+            yaml(if has_kind { &children } else { &with_console }, kind)
+        );
     }
 }
 
