@@ -4,10 +4,12 @@
 //! reaches all nodes, survives their restarts, and is not undone by GitOps.
 
 use std::collections::BTreeSet;
+use std::io::Read;
 
+use althing_crds::v1alpha1::AgencyTokens;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::AgencyName;
-use althing_tokens::AgencyToken;
+use althing_tokens::{AgencyToken, looks_like_token, revocation_of};
 use althing_types::GroupId;
 use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
 use anyhow::{Context, bail, ensure};
@@ -24,6 +26,8 @@ use crate::terminal::output::{self, Format};
 
 /// The longest lifetime of a token, in days. It bounds how long an entry must stay in the list of revoked tokens.
 const DAYS_MAX: i64 = 366;
+/// The maximum number of bytes that `token revoke` reads from standard input. No node accepts a longer token.
+const INPUT_BYTES_MAX: u64 = 32 << 10;
 
 // A doc comment here would replace the description of the command in its help.
 #[derive(Debug, Subcommand)]
@@ -75,9 +79,10 @@ enum RoleArg {
 /// The arguments of `token revoke`.
 #[derive(Debug, Args)]
 pub struct RevokeArgs {
-    /// id/ID for one token, as token create has printed it, or subject/NAME for all tokens of a subject
+    /// The token itself, or - to read it from standard input; id/ID, as token create has printed it; or subject/NAME for all
+    /// tokens of a subject
     #[arg(value_name = "TOKENS")]
-    revocation: Revocation,
+    tokens: String,
     /// The agency whose nodes accept the token [default: the only one here]
     #[arg(long = "as", value_name = "AGENCY")]
     agency: Option<String>,
@@ -105,7 +110,8 @@ pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) ->
         return output::json(&report).map(|()| true);
     }
     output::line_to_stderr(&format!(
-        "The nodes of {agency} accept this token until {}. It is not stored anywhere. To revoke it, give token revoke {id}",
+        "The nodes of {agency} accept this token until {}, for groups that are open or whose permission read names agency/{agency}. \
+         It is not stored anywhere. To revoke it, give token revoke {id}",
         content.expires.strftime("%Y-%m-%d %H:%M UTC")
     ));
     output::text(&format!("{token}\n")).map(|()| true)
@@ -119,6 +125,10 @@ fn content(
     nonce: u64,
 ) -> anyhow::Result<AgencyToken> {
     let agency = own_agency(manifests, args.agency.as_deref())?;
+    ensure!(
+        manifests.nodes.values().any(|node| node.spec.agency == agency),
+        "{agency} has no node, and only its own nodes accept its tokens; give --as with another agency"
+    );
     ensure!(
         !revoked(manifests, &agency).contains(&Revocation::Subject(args.subject.clone()).to_string()),
         "the subject {} is revoked; choose another, or remove it from spec.tokens.revoked of Agency {agency}",
@@ -165,9 +175,15 @@ pub async fn revoke<F: Args>(
         common.dir.display()
     );
     let agency = own_agency(&manifests, args.agency.as_deref())?;
+    let text = match args.tokens.as_str() {
+        "-" => std::io::read_to_string(std::io::stdin().take(INPUT_BYTES_MAX)).context("read standard input")?,
+        given => given.to_owned(),
+    };
+    let spec = applied.agencies.get(&*agency).and_then(|it| it.spec.tokens.clone());
+    let (revocation, doubt) = revocation_in(text.trim(), &spec.unwrap_or_default())?;
     // The folder may lack what somebody else has revoked since, and applying it must not undo that.
     let known = [revoked(&manifests, &agency), revoked(&applied, &agency)].concat();
-    let list = with_revocation(&known, &args.revocation, Timestamp::now());
+    let list = with_revocation(&known, &revocation, Timestamp::now());
     let mut folder = before.clone();
     folder.set(("Agency", &agency), &["spec", "tokens", "revoked"], json!(list))?;
     folder.manifests().context("nothing was changed")?;
@@ -177,7 +193,7 @@ pub async fn revoke<F: Args>(
             .apply(&common.dir, &[folder.get("Agency", &agency)?], false)
             .await?;
     }
-    let revocation = &args.revocation;
+    doubt.iter().for_each(|doubt| output::line_to_stderr(doubt));
     if format == Format::Json {
         return output::json(&json!({"revoked": revocation, "written": written, "applied": !common.no_apply}))
             .map(|()| true);
@@ -185,13 +201,45 @@ pub async fn revoke<F: Args>(
     let when = match backend.platform() {
         _ if common.no_apply => "once that is applied",
         Platform::Machine => "within a few seconds",
-        Platform::Cluster => "within two minutes",
+        Platform::Cluster => {
+            "once their files are updated, normally within two minutes. kubectl althing doctor names a node whose files cannot be written"
+        }
     };
     let written: String = written
         .iter()
         .map(|file| format!("Written, for Git: {}\n", file.display()))
         .collect();
     output::text(&format!("{written}The nodes of {agency} refuse {revocation} {when}.\n")).map(|()| true)
+}
+
+/// Returns the entry for the argument of `token revoke`, and a note if it may not match the tokens that the user means.
+/// `spec` has the issuers that the agency trusts.
+fn revocation_in(text: &str, spec: &AgencyTokens) -> anyhow::Result<(Revocation, Option<String>)> {
+    if looks_like_token(text) {
+        let id = revocation_of(text)
+            .context("this token is cut off or has no id (claim jti); revoke subject/NAME instead")?;
+        return Ok((id, None));
+    }
+    // The audit log writes a subject as "NAME of ISSUER".
+    let is_issuer = |name: &str| name.starts_with("agency/") || name.contains("://");
+    let in_audit_log = text.rsplit_once(" of ").filter(|(_, issuer)| is_issuer(issuer));
+    // The text may be a damaged token, so no error quotes it.
+    let revocation = in_audit_log.map_or(text, |(subject, _)| subject).parse().ok();
+    let revocation = revocation.context("TOKENS: accepted are a token, id/ID or subject/NAME")?;
+    let doubt = match &revocation {
+        Revocation::Id(id) if AgencyToken::last_day(id).is_none() => {
+            let shape = "the ids of your own tokens look like id/2027-04-01-5f0c2b7e91d4a386";
+            let has_other_issuers = !spec.issuers.is_empty() || !spec.service_accounts.is_empty();
+            ensure!(has_other_issuers, "no token can have {revocation}: {shape}");
+            Some(format!("This revokes only a token of another issuer: {shape}."))
+        }
+        Revocation::Id(_) => None,
+        Revocation::Subject(subject) => spec.service_accounts.iter().find(|it| it.name == *subject).map(|account| {
+            let (namespace, name) = (&account.namespace, &account.name);
+            format!("The ServiceAccount {name} is NOT affected. For that, revoke subject/system:serviceaccount:{namespace}:{name}")
+        }),
+    };
+    Ok((revocation, doubt))
 }
 
 /// Returns the list of revoked tokens with `new` in it, and without the agency's own tokens that expired before yesterday.
@@ -240,7 +288,7 @@ fn group_id(manifests: &NamespaceManifests, wanted: &str) -> anyhow::Result<Grou
 #[cfg(test)]
 mod tests {
     use althing_crds::examples;
-    use althing_operator::name::{GroupName, Namespace};
+    use althing_operator::name::{GroupName, Namespace, NodeName};
     use clap::Parser;
 
     use super::*;
@@ -260,6 +308,9 @@ mod tests {
         manifests
             .agencies
             .insert(AgencyName::new("b").unwrap(), examples::external_agency());
+        let mut node = examples::node();
+        node.spec.agency = "a".to_owned();
+        manifests.nodes.insert(NodeName::new("node-0").unwrap(), node);
         let mut group = examples::group();
         group.spec.group_id = 7;
         manifests.groups.insert(GroupName::new("main").unwrap(), group);
@@ -287,6 +338,26 @@ mod tests {
         ] {
             let refusal = created(line).unwrap_err();
             assert!(refusal.contains(why), "{line}: {refusal}");
+        }
+    }
+
+    #[test]
+    fn revocation_that_would_match_no_token_is_corrected_refused_or_doubted() {
+        let pods = json!({"serviceAccounts": [{"namespace": "shop", "name": "indexer", "role": "Read"}]});
+        let (pods, none) = (serde_json::from_value(pods).unwrap(), AgencyTokens::default());
+        let entry = |text, spec| revocation_in(text, spec).map(|(entry, doubt)| (entry.to_string(), doubt.is_some()));
+        // The second part is {"jti":"7"}.
+        assert_eq!(
+            entry("eyJ9.eyJqdGkiOiI3In0.", &none).unwrap(),
+            ("id/7".to_owned(), false)
+        );
+        assert_eq!(
+            entry("subject/a of agency/b", &none).unwrap(),
+            ("subject/a".to_owned(), false)
+        );
+        assert!(entry("subject/indexer", &pods).unwrap().1 && entry("id/7", &pods).unwrap().1);
+        for text in ["id/2027-02-01-c9a94d88d0fe4bc", "eyJ9.secret", "secret"] {
+            assert!(!entry(text, &none).unwrap_err().to_string().contains("secret"));
         }
     }
 

@@ -41,7 +41,9 @@ impl TokenUse {
 
     /// Records a node's answer to a request or a batch with the token.
     pub(crate) fn record(&self, target: Target, answer: &Value, now: Instant) {
-        let responses = answer.as_array().map_or(std::slice::from_ref(answer), Vec::as_slice);
+        let responses = answer
+            .as_array()
+            .map_or_else(|| std::slice::from_ref(answer), Vec::as_slice);
         let is_refusal = |it: &Value| {
             [UNAUTHORIZED, NOT_ON_ALLOWLIST]
                 .iter()

@@ -91,4 +91,11 @@ export async function listsAreFilteredAndExported({ page, faults }, url) {
   for (const [query, text] of [['event=Transferr', 'No known ABI'], ['since=soon', 'Enter a date'], ['format=csv&limit=1000001', '1,000,000']]) {
     await shows(page, `events?${query}`, ['#mistake', text]);
   }
+
+  // This code emits one more event than a node returns for a block. Its constructor counts down from 10,001.
+  const crowd = await (await signer.sendTransaction({ data: '0x6127115b5f5fa0600190038060035700', gasLimit: 10_000_000 })).wait();
+  const crowded = await exported(page, `events?format=json&contract=${crowd.contractAddress}&limit=10001`);
+  assert.deepEqual([crowded.complete, crowded.rows.length], [true, 10_001]);
+  const rest = await exported(page, `events?format=json&before=${crowd.blockNumber}-2`);
+  assert.deepEqual([rest.complete, ...rest.rows.slice(0, 3).map((it) => it.transaction)], [true, crowd.hash, crowd.hash, payments[2]]);
 }

@@ -6,7 +6,7 @@ use althing_types::rpc_code::{NOT_ON_ALLOWLIST, UNAUTHORIZED};
 use althing_types::tokens::Role;
 
 use crate::audit;
-use crate::backend::{GroupUnavailable, HOW_TO_READ};
+use crate::backend::{AGENCY_MISSING, GroupUnavailable, HOW_TO_READ};
 use crate::error::RpcError;
 use crate::session::Session;
 
@@ -85,6 +85,9 @@ impl Session {
                 "show a certificate whose public key is in a group's sdk_allowlist".to_owned(),
             ),
             Some(GroupUnavailable::NotInToken(_)) => (UNAUTHORIZED, "its token is for other groups".to_owned()),
+            Some(GroupUnavailable::AgencyNotPermitted(_)) => {
+                (UNAUTHORIZED, format!("the permission read {AGENCY_MISSING}"))
+            }
             Some(_) => (UNAUTHORIZED, format!("it needs the permission read; {HOW_TO_READ}")),
         };
         let message = format!("no group of this node admits this client: {remedy}");

@@ -85,7 +85,7 @@ fn response(refused: &Refusal) -> HttpResponse {
     let error = |code| RpcError::new(code, refused.to_string());
     match refused.reason {
         Reason::KeysUnavailable => refusal(StatusCode::SERVICE_UNAVAILABLE, &error(UNAVAILABLE)),
-        Reason::NoGrant => refusal(StatusCode::FORBIDDEN, &error(UNAUTHORIZED)),
+        Reason::NoGrant { .. } => refusal(StatusCode::FORBIDDEN, &error(UNAUTHORIZED)),
         _ => {
             let mut response = refusal(StatusCode::UNAUTHORIZED, &error(UNAUTHORIZED));
             let challenge = HeaderValue::from_static(r#"Bearer error="invalid_token""#);

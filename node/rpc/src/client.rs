@@ -191,7 +191,10 @@ impl Access {
         if !self.is_administrator() && !group.allows(public_key.as_ref()) {
             Err(GroupUnavailable::NotOnAllowlist(group.info().group))
         } else if !self.may_read(&group.readers()) {
-            Err(GroupUnavailable::NotPermitted(group.info().group))
+            Err(match self {
+                Self::Bearer(_) => GroupUnavailable::AgencyNotPermitted(group.info().group),
+                _ => GroupUnavailable::NotPermitted(group.info().group),
+            })
         } else if !self.token_allows(Role::Read, group.info().group) {
             Err(GroupUnavailable::NotInToken(group.info().group))
         } else {

@@ -111,7 +111,9 @@ impl From<GroupUnavailable> for RpcError {
             GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_) => NOT_FOUND,
             GroupUnavailable::NotReady(_) => UNAVAILABLE,
             GroupUnavailable::NotOnAllowlist(_) => NOT_ON_ALLOWLIST,
-            GroupUnavailable::NotPermitted(_) | GroupUnavailable::NotInToken(_) => UNAUTHORIZED,
+            GroupUnavailable::NotPermitted(_)
+            | GroupUnavailable::AgencyNotPermitted(_)
+            | GroupUnavailable::NotInToken(_) => UNAUTHORIZED,
         };
         Self::new(code, error.to_string())
     }

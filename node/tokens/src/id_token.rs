@@ -22,17 +22,24 @@ pub struct Person {
 }
 
 impl Authenticator {
-    /// Verifies an ID token like any other token, and also that it answers the request which had `nonce`.
+    /// Verifies an ID token like any other token, and also that it answers the request of `client_id` which had `nonce`.
     ///
     /// # Errors
     ///
-    /// Fails if the token gives no rights, or has another nonce.
-    pub async fn identify(&self, id_token: &str, nonce: &str, now: Timestamp) -> Result<Person, Refusal> {
+    /// Fails if the token gives no rights, or has another nonce or authorised party.
+    pub async fn identify(
+        &self,
+        id_token: &str,
+        client_id: &str,
+        nonce: &str,
+        now: Timestamp,
+    ) -> Result<Person, Refusal> {
         let bearer = self.authenticate(id_token, now).await?;
         let claims: Value = decode_part(id_token.split('.').nth(1))?;
-        if claims["nonce"] != nonce {
+        let is_for_other_client = claims.get("azp").is_some_and(|party| party != client_id);
+        if claims["nonce"] != nonce || is_for_other_client {
             return Err(Refusal {
-                reason: Reason::Claim("nonce"),
+                reason: Reason::Claim(if is_for_other_client { "azp" } else { "nonce" }),
                 subject: Some(bearer.subject.to_string()),
             });
         }

@@ -33,4 +33,4 @@ pub use authenticator::Authenticator;
 pub use id_token::Person;
 pub use provider::Provider;
 pub use refusal::{Reason, Refusal};
-pub use verify::{Bearer, looks_like_token};
+pub use verify::{Bearer, looks_like_token, revocation_of};

@@ -54,8 +54,10 @@ pub enum Reason {
     NotYetValid,
     #[error("the token is revoked; request a new one")]
     Revoked,
-    #[error("no grant in spec.tokens of this node's Agency matches the token's claims")]
-    NoGrant,
+    /// No grant matches. If the token has none of the claims that the grants name, `absent` is one of them.
+    #[error("no grant in spec.tokens of this node's Agency matches the token's claims{}",
+        absent.as_ref().map(|claim| format!("; it lacks the claim {claim}, so request the scope that adds it")).unwrap_or_default())]
+    NoGrant { absent: Option<String> },
     /// The token is still valid, but with other rights than when its connection was opened.
     #[error("the token's rights have changed; connect again")]
     Changed,
@@ -78,7 +80,7 @@ impl Reason {
             Self::Expired => "expired",
             Self::NotYetValid => "not_yet_valid",
             Self::Revoked => "revoked",
-            Self::NoGrant => "no_grant",
+            Self::NoGrant { .. } => "no_grant",
             Self::Changed => "changed",
         }
     }

@@ -199,12 +199,27 @@ impl<'a> Unverified<'a> {
         }
         let matching = self.grants.iter().filter(|grant| matches(grant, claims));
         let rights: Vec<Rights> = matching.map(|grant| grant.rights.clone()).collect();
-        if rights.is_empty() {
-            Err(Reason::NoGrant)
-        } else {
-            Ok(rights)
+        if !rights.is_empty() {
+            return Ok(rights);
         }
+        let lacks_all = self
+            .grants
+            .iter()
+            .all(|grant| claim_of(grant, claims).is_none_or(Value::is_null));
+        let absent = self
+            .grants
+            .first()
+            .filter(|_| lacks_all)
+            .map(|grant| grant.claim.clone());
+        Err(Reason::NoGrant { absent })
     }
+}
+
+/// Returns the entry that revokes `token`, or `None` if it is malformed or has no id. The token is not verified.
+pub fn revocation_of(token: &str) -> Option<Revocation> {
+    let claims: Claims = decode_part(token.split('.').nth(1)).ok()?;
+    let id = claims.get("jti")?.as_str().filter(|id| is_name(id))?;
+    Some(Revocation::Id(id.to_owned()))
 }
 
 pub(crate) fn decode_part<T: DeserializeOwned>(part: Option<&str>) -> Result<T, Reason> {
@@ -220,13 +235,18 @@ fn time(claims: &Claims, name: &'static str) -> Result<Option<Timestamp>, Reason
     claim.map(|value| parse(value).ok_or(Reason::Claim(name))).transpose()
 }
 
-fn matches(grant: &Grant, claims: &Claims) -> bool {
+/// Returns the value of the claim that `grant` names.
+fn claim_of<'a>(grant: &Grant, claims: &'a Claims) -> Option<&'a Value> {
     let nested = || {
         let mut names = grant.claim.split('.');
         let outermost = claims.get(names.next()?)?;
         names.try_fold(outermost, |object, name| object.get(name))
     };
-    match claims.get(&grant.claim).or_else(nested) {
+    claims.get(&grant.claim).or_else(nested)
+}
+
+fn matches(grant: &Grant, claims: &Claims) -> bool {
+    match claim_of(grant, claims) {
         Some(Value::String(words)) if SCOPE_CLAIMS.contains(&grant.claim.as_str()) => {
             words.split(' ').any(|word| word == grant.value)
         }

@@ -7,6 +7,7 @@ use althing_crds::v1alpha1::Template;
 use althing_operator::controller::template;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{ConsortiumName, Namespace};
+use althing_operator::plan::console;
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -57,6 +58,11 @@ impl ChildKind {
         Self::HttpRoute,
         Self::StatefulSet,
     ];
+
+    /// Returns whether objects of this kind only publish a pod, which can therefore start without them.
+    pub const fn is_route(self) -> bool {
+        matches!(self, Self::Ingress | Self::HttpRoute)
+    }
 
     /// Returns the kind's API group, which is empty for the core group.
     pub const fn group(self) -> &'static str {
@@ -150,6 +156,11 @@ impl Child {
     /// Returns the kind and name, which identify the object within its namespace.
     pub fn at(&self) -> (ChildKind, &str) {
         (self.kind, &self.name)
+    }
+
+    /// Returns whether this is one of the objects of the shared web console.
+    pub fn is_of_console(&self) -> bool {
+        matches!(self.owner.object, ObjectRef::Consortium(_)) && self.name == console::NAME
     }
 }
 

@@ -19,6 +19,9 @@ use crate::console::escape::plain;
 /// The maximum number of arrays and tuples in one signature. Entries with more are ignored, because the decoder
 /// recurses once for each level of nesting.
 const BRACKETS_MAX: usize = 64;
+/// The maximum length of an event's signature with the names of its parameters. Longer events are ignored, because each
+/// decoded event repeats the names, however little data it has.
+const EVENT_BYTES_MAX: usize = 4_096;
 /// The number of bytes at the end of a contract's code that are compared to identify it. solc stores the hash of the
 /// source metadata there.
 const TAIL_BYTES: usize = 43;
@@ -93,7 +96,9 @@ impl Interface {
         let mut events = BTreeMap::new();
         for hash in hashes() {
             functions.extend(abi.functions().map(|it| (selector(hash, &it.signature()), it.clone())));
-            for event in abi.events().filter(|event| is_flat(event.signature())) {
+            let is_usable =
+                |event: &&Event| is_flat(event.signature()) && event.full_signature().len() <= EVENT_BYTES_MAX;
+            for event in abi.events().filter(is_usable) {
                 let key = (hash(event.signature().as_bytes()), event.num_topics());
                 events.insert(key, (event.clone(), hash));
             }
@@ -310,6 +315,16 @@ mod tests {
 
     fn interface(json: &Value) -> Interface {
         Interface::parse("Token", &json.to_string()).unwrap()
+    }
+
+    #[test]
+    fn event_with_huge_names_is_ignored() {
+        let topics = |name: &str| {
+            interface(&abi(&[&format!("event X(uint256 {name})")]))
+                .topics("X")
+                .count()
+        };
+        assert_eq!([topics("a"), topics(&"a".repeat(5_000))], [2, 0]);
     }
 
     #[test]

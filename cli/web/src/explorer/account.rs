@@ -203,6 +203,13 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, addres
                 show == shown,
             )
         });
+    // The transactions of an account do not include the tokens that it has received.
+    let transfers = format!("events?account={address:#x}&event=Transfer%20TransferSingle%20TransferBatch");
+    let tabs = tabs.chain([(
+        html! { (t!(cx, "Token transfers", "代币转账")) },
+        view.href(transfers),
+        false,
+    )]);
     let body = html! {
         @if is_contract { (view.skipped_files()) }
         div.halves {

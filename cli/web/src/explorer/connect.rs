@@ -2,7 +2,7 @@
 
 use althing_types::U256;
 use althing_types::genesis::Cryptography;
-use althing_types::permissions::{Grantees, Permission};
+use althing_types::permissions::Permission;
 use maud::{Markup, html};
 use serde_json::json;
 
@@ -38,13 +38,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
         .map(|it| it.governance.permissions().get(Permission::Read));
     let body = html! {
         (ui::facts(facts))
-        @if readers.is_some_and(|it| *it != Grantees::default()) {
-            (ui::callout(Tone::Info, t!(cx, "This group has a read permission", "此群组设有读取权限"), html! {
-                p { (t!(cx, "A client needs a token or a certificate. An agency's administrator issues a token with this command:", "客户端需要令牌或证书。机构管理员可用以下命令签发令牌：")) }
-                (ui::command(cx, &format!("{} token create NAME --group {} -n {}", cx.status.platform.program(), group.label(), cx.status.namespace)))
-            }))
-        }
-        (wallet_button(cx, chain, chain_id))
+        @if readers.is_some_and(|it| !it.is_open()) { (credentials(cx, chain)) } @else { (wallet_button(cx, chain, chain_id)) }
     };
     let view = View {
         cx,
@@ -53,6 +47,35 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
     };
     let card = ui::card("endpoint", t!(cx, "Applications and wallets", "应用与钱包"), body);
     Ok(view.tab(Tab::Connect, card).still().into())
+}
+
+/// Explains how a client reads a closed group. A wallet cannot be offered its URL, which needs a token in it.
+fn credentials(cx: &Context, chain: Chain<'_>) -> Markup {
+    let (status, group) = (chain.status, chain.group);
+    let source = group.source.as_ref().and_then(|name| status.node(name.as_str()));
+    let agency = source
+        .and_then(|node| node.agency.as_ref())
+        .map_or("AGENCY", |it| it.as_str());
+    let command = format!(
+        "{} token create NAME --as {agency} --group {} -n {}",
+        status.platform.program(),
+        group.label(),
+        status.namespace
+    );
+    let url = group.endpoint.clone().or_else(|| url_in_cluster(chain));
+    ui::callout(
+        Tone::Info,
+        t!(cx, "This group has a read permission", "此群组设有读取权限"),
+        html! {
+            p { (t!(cx, "A client needs a token or a certificate. An agency's administrator issues a token with this command:", "客户端需要令牌或证书。机构管理员可用以下命令签发令牌：")) }
+            (ui::command(cx, &command))
+            p { (t!(cx, "Send it in this header: ", "请通过以下请求头发送：")) code { "Authorization: Bearer TOKEN" } }
+            @if let Some(url) = url {
+                p { (t!(cx, "For a wallet, or another tool that takes only a URL, enter this with your token:", "对于钱包或其他只接受地址的工具，请填入以下地址并替换其中的令牌：")) }
+                (whole(cx, &url.replacen("://", "://token:TOKEN@", 1)))
+            }
+        },
+    )
 }
 
 /// Returns the URL at which pods reach the group's preferred node, or `None` if the nodes do not run on a cluster.

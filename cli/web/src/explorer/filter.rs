@@ -191,10 +191,9 @@ pub(super) fn form(view: View<'_>, tab: Tab) -> Markup {
     let text = |name, label: String| {
         html! { label.field { span { (label) } input name=(name) value=[given(name)] autocomplete="off" spellcheck="false"; } }
     };
+    // A browser's field for times would refuse a date alone.
     let time = |name, label: String| {
-        let time = given(name).and_then(|text| parse_time(view.cx, text).ok());
-        let value = time.map(|time| view.cx.local(time, "%Y-%m-%dT%H:%M:%S"));
-        html! { label.field { span { (label) } input type="datetime-local" step="1" name=(name) value=[value]; } }
+        html! { label.field { span { (label) } input name=(name) value=[given(name)] placeholder="2027-03-31 14:05" autocomplete="off"; } }
     };
     html! {
         form.inputs.filter #filter aria-label=(t!(view, "Filter", "筛选")) {

@@ -125,13 +125,30 @@ impl Known {
         own.or_else(|| Some(self.tokens.get(&address)?.standard.interface()))
     }
 
+    /// Returns the account that registered the ABI of the contract at `address`, if that comes from the contract name service.
+    pub(super) fn registrar(&self, address: Address) -> Option<Address> {
+        match self.contracts.get(&address)?.source {
+            Source::Registered { by, .. } => Some(by),
+            Source::File(..) => None,
+        }
+    }
+
     /// Returns the ABIs to try for decoding: first that of the contract at `address`, then all ABI files, which helps
     /// with proxies and with events of libraries, and last the token standards.
+    ///
+    /// The standards come before an ABI from the contract name service. Anybody can register one, and could otherwise
+    /// swap the names of a transfer's sender and recipient.
     pub(super) fn interfaces(&self, address: Option<Address>) -> impl Iterator<Item = &Interface> {
         let own = address.and_then(|address| self.interface(address));
         let files = self.files.read.iter().map(|(_, interface)| &**interface);
-        let standards: [&Interface; 3] = TokenStandard::ALL.map(TokenStandard::interface);
-        own.into_iter().chain(files).chain(standards)
+        let token = address.and_then(|address| Some(self.tokens.get(&address)?.standard));
+        let standards = token
+            .into_iter()
+            .chain(TokenStandard::ALL)
+            .map(|it| -> &Interface { it.interface() });
+        let is_registered = address.and_then(|address| self.registrar(address)).is_some();
+        let preferred = standards.clone().filter(move |_| is_registered);
+        preferred.chain(own).chain(files).chain(standards)
     }
 
     /// Decodes an event with the first ABI that has it.

@@ -198,6 +198,18 @@ impl Chain<'_> {
         self.ask(list_request(account, before, limit)).await
     }
 
+    /// Returns the hashes of the transactions in the block at `height`, in order.
+    pub(crate) async fn transaction_hashes(&self, height: u64) -> anyhow::Result<Vec<B256>> {
+        #[derive(Deserialize)]
+        struct Block {
+            transactions: Vec<B256>,
+        }
+        let block: Block = self
+            .ask(("eth_getBlockByNumber", json!([format!("{height:#x}"), false])))
+            .await?;
+        Ok(block.transactions)
+    }
+
     /// Returns the height of the newest block.
     pub(crate) async fn head(&self) -> anyhow::Result<u64> {
         Ok(self.ask::<U256>(("eth_blockNumber", json!([]))).await?.saturating_to())

@@ -57,6 +57,14 @@ pub(crate) struct LogFilter {
 }
 
 impl LogFilter {
+    /// Returns whether the nodes would return `log` for [`Self::requests`].
+    fn accepts(&self, log: &Log) -> bool {
+        let has_account = |account: Address| log.topics.iter().skip(1).any(|topic| *topic == account.into_word());
+        self.contract.is_none_or(|contract| contract == log.address)
+            && (self.kinds.is_empty() || log.topics.first().is_some_and(|kind| self.kinds.contains(kind)))
+            && self.account.is_none_or(has_account)
+    }
+
     /// Returns the requests for some blocks. A filter cannot accept a value in any position, so an account needs three.
     fn requests(&self, blocks: &Range<u64>) -> Vec<Request> {
         let kinds = json!((!self.kinds.is_empty()).then_some(&self.kinds));
@@ -156,6 +164,20 @@ impl Scan {
         match chain.batch(requests).await {
             Ok(mut answers) => self.advance((0..count).map(|_| answers.take()).collect()),
             Err(error) if is_over_limit(&error) => self.advance(Err(error)),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the wanted events of one transaction, newest first, or `None` if its receipt is too large.
+    pub(crate) async fn in_receipt(&self, chain: Chain<'_>, transaction: B256) -> anyhow::Result<Option<Vec<Entry>>> {
+        #[derive(Deserialize)]
+        struct Receipt {
+            logs: Vec<Entry>,
+        }
+        let is_wanted = |entry: &Entry| entry.position() < self.before && self.filter.accepts(&entry.log);
+        match chain.ask(("eth_getTransactionReceipt", json!([transaction]))).await {
+            Ok(Receipt { logs }) => Ok(Some(logs.into_iter().rev().filter(is_wanted).collect())),
+            Err(error) if is_over_limit(&error) => Ok(None),
             Err(error) => Err(error),
         }
     }

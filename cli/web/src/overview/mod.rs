@@ -144,8 +144,16 @@ fn group(cx: &Context, group: &GroupState) -> Markup {
 }
 
 fn no_groups(cx: &Context) -> Markup {
-    let help = html! { a.button href="/make" { (t!(cx, "Write its manifest", "编写清单")) } };
-    let body = ui::empty(t!(cx, "No group is declared", "尚未声明群组"), help);
+    let body = if cx.is_unrestricted() {
+        let help = html! { a.button href="/make" { (t!(cx, "Write its manifest", "编写清单")) } };
+        ui::empty(t!(cx, "No group is declared", "尚未声明群组"), help)
+    } else {
+        let help = html! { p { (t!(cx, "Ask the console's administrator.", "请联系控制台管理员。")) } };
+        ui::empty(
+            t!(cx, "No group is granted to you", "您尚未获得任何群组的访问权限"),
+            help,
+        )
+    };
     ui::card("no-groups", t!(cx, "Groups", "群组"), body)
 }
 

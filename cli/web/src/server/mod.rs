@@ -1,10 +1,11 @@
 //! The web console's HTTP server.
 //!
 //! `guard` admits the requests to a personal console on loopback, and `shared` those to a shared console. `respond` routes
-//! them within the limits of `quota`, `watch` polls the namespace's status, and `assets` holds the static files. All
-//! connections share one thread, which also bounds the CPU time that pages can use.
+//! them within the limits of `quota`, `watch` polls the namespace's status, and `assets` holds the static files. `connections`
+//! bounds their number. All connections share one thread, which also bounds the CPU time that pages can use.
 
 mod assets;
+mod connections;
 mod guard;
 mod quota;
 mod respond;
@@ -17,6 +18,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use althing_cli::ExitStatus;
@@ -26,6 +28,7 @@ use althing_operator::plan::console::{Config, PORT};
 use anyhow::Context;
 use clap::Args;
 use futures::StreamExt;
+use futures::future::Abortable;
 use futures::stream::FuturesUnordered;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -33,14 +36,13 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tempfile::NamedTempFile;
 use tokio::net::{TcpListener, TcpStream};
 
+use self::connections::Connections;
 use self::guard::Keys;
 use self::respond::{Gate, Server};
 use self::shared::SignIn;
 use self::watch::Watch;
 use crate::backend::Backend;
 
-/// The maximum number of open connections. Further ones wait in the kernel's accept queue.
-const CONNECTIONS_MAX: usize = 768;
 /// The time after which a connection that sends no request is closed.
 const IDLE: Duration = Duration::from_secs(20);
 /// The maximum size in bytes of a request's line and headers.
@@ -91,18 +93,21 @@ pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>)
 ///
 /// # Errors
 ///
-/// Fails if the namespace cannot be read at the start, the port is in use, or the status polling task ends.
+/// Fails if the namespace cannot be read at the start, the provider cannot be used, the port is in use, or the status
+/// polling task ends.
 pub async fn serve_shared(client: StatusClient, config: Config, client_secret: PathBuf) -> anyhow::Result<ExitStatus> {
     // The first address also takes IPv4. The second is for a kernel without IPv6.
     let addresses: [SocketAddr; 2] = [
         (Ipv6Addr::UNSPECIFIED, PORT).into(),
         (Ipv4Addr::UNSPECIFIED, PORT).into(),
     ];
+    let url = config.url.clone();
+    let sign_in = SignIn::start(config, client_secret).await?;
     let status = client.fetch().await?;
     let listener = TcpListener::bind(&addresses[..]).await;
     let listener = listener.with_context(|| format!("listen on port {PORT}"))?;
-    tracing::info!(url = config.url, "the shared console is listening on port {PORT}");
-    let gate = Gate::Shared(Box::new(SignIn::new(config, client_secret)?));
+    tracing::info!(url, "the shared console is listening on port {PORT}");
+    let gate = Gate::Shared(Box::new(sign_in));
     run(listener, client, status, gate, vec![]).await
 }
 
@@ -117,24 +122,29 @@ async fn run(
     let backend = Backend::new(client);
     let server = Server::new(gate, Arc::clone(&watch), backend.clone(), selectors)?;
     let mut refreshing = tokio::spawn(async move { watch.run(&backend).await });
-    let mut connections = FuturesUnordered::new();
+    let mut open = Connections::default();
+    let mut conversations = FuturesUnordered::new();
     loop {
         tokio::select! {
-            accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
-                Ok((stream, _)) => connections.push(converse(&server, stream)),
+            accepted = listener.accept() => match accepted {
+                Ok((stream, peer)) => {
+                    let (is_admitted, registration) = open.add(peer.ip());
+                    conversations.push(Abortable::new(converse(&server, stream, is_admitted), registration));
+                }
                 // Out of file descriptors, or the client has left already.
                 Err(_) => tokio::time::sleep(Duration::from_millis(100)).await,
             },
-            Some(()) = connections.next() => {}
+            Some(_) = conversations.next() => {}
             // Exit if polling has ended, because pages would otherwise present stale data as live.
             ended = &mut refreshing => anyhow::bail!("polling the namespace has stopped: {ended:?}"),
         }
     }
 }
 
-async fn converse(server: &Server, stream: TcpStream) {
+async fn converse(server: &Server, stream: TcpStream, is_admitted: Arc<AtomicBool>) {
     let _ = stream.set_nodelay(true);
-    let service = service_fn(|request| async { Ok::<_, Infallible>(Box::pin(server.respond(request)).await) });
+    let service =
+        service_fn(|request| async { Ok::<_, Infallible>(Box::pin(server.respond(request, &is_admitted)).await) });
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new()).header_read_timeout(IDLE);
     http.max_buf_size(HEAD_BYTES_MAX);

@@ -4,6 +4,7 @@
 use std::convert::Infallible;
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use althing_cli::describe_error;
@@ -135,16 +136,20 @@ impl Server {
         })
     }
 
-    pub(super) async fn respond(&self, request: Request<Incoming>) -> Response {
+    /// Answers a request, and sets `is_admitted` if it has a valid key or session.
+    pub(super) async fn respond(&self, request: Request<Incoming>, is_admitted: &AtomicBool) -> Response {
         let language = language(request.headers());
-        let mut response = self.admitted(request).await.unwrap_or_else(|it| refuse(language, it));
+        let mut response = self
+            .admitted(request, is_admitted)
+            .await
+            .unwrap_or_else(|it| refuse(language, it));
         for (name, value) in HEADERS {
             response.headers_mut().insert(name, HeaderValue::from_static(value));
         }
         response
     }
 
-    async fn admitted(&self, request: Request<Incoming>) -> Result<Response, Refusal> {
+    async fn admitted(&self, request: Request<Incoming>, is_admitted: &AtomicBool) -> Result<Response, Refusal> {
         let (head, body) = request.into_parts();
         let language = language(&head.headers);
         let address = Address::parse(head.uri.path_and_query().map_or("/", |it| it.as_str()));
@@ -175,6 +180,7 @@ impl Server {
                 }
             }
         };
+        is_admitted.store(true, Ordering::Relaxed);
         if form.is_none() {
             if head.uri.path() == "/events" {
                 return self.events(reader);

@@ -45,7 +45,12 @@ pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case
         objects(&case).await?.is_empty(),
         "the console runs with a foreign Secret"
     );
+    let misspelt = json!({"spec": {"console": {"provider": {"url": format!("{}/", login.issuer)}}}});
+    case.patch(CONSORTIUM, &misspelt).await?;
     case.kubectl(&["label", "secret/login", "althing.dev/secret-of=consortium.trade"])
+        .await?;
+    says(&case, "the provider calls itself").await?;
+    case.patch(CONSORTIUM, &json!({"spec": {"console": login.console()}}))
         .await?;
     whole(&case, CONVERGENCE).await?;
     let ready = ["rollout", "status", "statefulset/althing-console", "--timeout=170s"];
@@ -85,10 +90,25 @@ pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case
     ensure!(!log.contains("eyJ"), "a token is in the log: {log}");
     account_only_reads(&case).await?;
 
-    // This cluster has no Gateway API.
-    let route = json!({"spec": {"console": {"httpRoute": {"gateway": "public"}}}});
+    // A new ServiceAccount brings a new pod, because the old one's token has ended.
+    case.kubectl(&["delete", "serviceaccount/althing-console"]).await?;
+    case.kubectl(&["wait", "--for=create", "serviceaccount/althing-console"])
+        .await?;
+    let uid = case
+        .kubectl(&[
+            "get",
+            "serviceaccount/althing-console",
+            "--output=jsonpath={.metadata.uid}",
+        ])
+        .await?;
+    pod_has(&case, &uid).await?;
+
+    // This cluster has no Gateway API. That does not keep the old grants in force.
+    let grants = json!([{"claim": "groups", "value": "nobody-else"}]);
+    let route = json!({"spec": {"console": {"httpRoute": {"gateway": "public"}, "grants": grants}}});
     case.patch(CONSORTIUM, &route).await?;
-    says(&case, "HTTPRoute").await?;
+    says(&case, "no Gateway API").await?;
+    pod_has(&case, "nobody-else").await?;
     case.patch(CONSORTIUM, &json!({"spec": {"console": null}})).await?;
     case.eventually("the console to be removed", CONVERGENCE, || async {
         let left = objects(&case).await?;
@@ -133,6 +153,16 @@ async fn account_only_reads(case: &Case) -> anyhow::Result<()> {
 async fn objects(case: &Case) -> anyhow::Result<String> {
     let named = "--field-selector=metadata.name=althing-console";
     case.kubectl(&["get", OBJECTS, named, "--output=name"]).await
+}
+
+/// Waits until the manifest of the console's pod contains `text`.
+async fn pod_has(case: &Case, text: &str) -> anyhow::Result<()> {
+    case.eventually(text, CONVERGENCE, || async {
+        let pod = case.get("pod/althing-console-0").await?.context("the console's pod")?;
+        ensure!(pod.to_string().contains(text), "{}", pod["metadata"]);
+        Ok(())
+    })
+    .await
 }
 
 /// Waits until a condition of the Consortium contains `text`.

@@ -132,6 +132,9 @@ pub enum GroupUnavailable {
     /// The client does not have the group's read permission.
     #[error("permission read of group {0} does not admit this client; {HOW_TO_READ}")]
     NotPermitted(GroupId),
+    /// The client's bearer token is valid, but the group's read permission does not name the node's whole agency.
+    #[error("the token is valid, but the permission read of group {0} {AGENCY_MISSING}")]
+    AgencyNotPermitted(GroupId),
     /// The client's bearer token is for other groups.
     #[error("the token is not for group {0}; request one that is")]
     NotInToken(GroupId),
@@ -140,6 +143,10 @@ pub enum GroupUnavailable {
 /// The advice in the error message for a client that lacks the read permission.
 pub(crate) const HOW_TO_READ: &str = "send a token of an agency that it names to that agency's node (`althing token create`), or show a \
     client certificate that it names; a vote of the committee can add an agency or a certificate";
+
+/// The end of the message for a token whose agency may not read a group.
+pub(crate) const AGENCY_MISSING: &str = "does not name this node's agency, so no token can read it here; the committee can \
+    vote for `grantPermission read agency/NAME`";
 
 /// The RPC server's interface to the node as a whole: its groups, peers and status.
 pub trait NodeBackend: Send + Sync {

@@ -120,6 +120,7 @@ impl Filters {
             Err(
                 why @ (GroupUnavailable::NotOnAllowlist(_)
                 | GroupUnavailable::NotPermitted(_)
+                | GroupUnavailable::AgencyNotPermitted(_)
                 | GroupUnavailable::NotInToken(_)),
             ) => {
                 return Err((code::NOT_PERMITTED, why.to_string()));

@@ -43,7 +43,9 @@ pub(crate) fn group(error: GroupUnavailable) -> RpcError {
         GroupUnavailable::NotMember(_) => NOT_IN_GROUP,
         GroupUnavailable::NotReady(_) => NOT_READY,
         GroupUnavailable::NotOnAllowlist(_) => NOT_ON_ALLOWLIST,
-        GroupUnavailable::NotPermitted(_) | GroupUnavailable::NotInToken(_) => return error.into(),
+        GroupUnavailable::NotPermitted(_)
+        | GroupUnavailable::AgencyNotPermitted(_)
+        | GroupUnavailable::NotInToken(_) => return error.into(),
     };
     RpcError::new(code, error.to_string())
 }

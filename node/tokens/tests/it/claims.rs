@@ -69,7 +69,13 @@ async fn each_fault_of_a_token_has_its_reason() {
         (claims(json!({"nbf": now + 61})), Reason::NotYetValid),
         (
             claims(json!({"groups": "auditors interns", "rights": {"role": "send"}})),
-            Reason::NoGrant,
+            Reason::NoGrant { absent: None },
+        ),
+        (
+            claims(json!({"groups": null})),
+            Reason::NoGrant {
+                absent: Some("groups".to_owned()),
+            },
         ),
     ] {
         assert_eq!(refusal(&node, &token).await, Some(reason), "{token:.300}");

@@ -84,6 +84,14 @@ pub struct Apply {
     pub differs: Vec<String>,
 }
 
+impl Apply {
+    /// Returns whether this changes the StatefulSet of a running shared console. Nothing may hold that back, because the
+    /// change may be meant to lock somebody out (ADR 0107).
+    pub fn changes_console(&self) -> bool {
+        self.child.kind == ChildKind::StatefulSet && self.child.is_of_console() && !self.differs.is_empty()
+    }
+}
+
 /// A generated object to delete, provided that it has not changed since it was observed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Delete {
@@ -96,7 +104,7 @@ pub struct Delete {
 }
 
 impl Delete {
-    fn of(live: &LiveChild) -> Self {
+    pub(crate) fn of(live: &LiveChild) -> Self {
         Self {
             kind: live.kind,
             name: live.name.clone(),
@@ -223,11 +231,15 @@ impl Writes {
     }
 
     /// Drops the StatefulSet write of every manifest that has a name collision, so that no pod mounts another owner's
-    /// Secret or ConfigMap.
+    /// Secret or ConfigMap. Likewise, no route leads to another owner's Service, and no role is bound to its account.
     fn withhold_pods(&mut self) {
-        let lacking: BTreeSet<&Owner> = self.taken.iter().map(|taken| &taken.owner).collect();
-        self.apply
-            .retain(|apply| apply.child.kind != ChildKind::StatefulSet || !lacking.contains(&apply.child.owner));
+        let needed = self.taken.iter().filter(|taken| !taken.kind.is_route());
+        let lacking: BTreeSet<&Owner> = needed.map(|taken| &taken.owner).collect();
+        self.apply.retain(|apply| {
+            let Child { kind, owner, .. } = &apply.child;
+            let uses_others = kind.is_route() || matches!(kind, ChildKind::StatefulSet | ChildKind::RoleBinding);
+            !uses_others || !lacking.contains(owner) || apply.changes_console()
+        });
     }
 
     /// Adds deletions for the generated objects of the bridge agents that are not among the planned `agents`. Their key

@@ -48,6 +48,9 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
 /// which may hold a restored ledger.
 pub fn remedy(child: &Child) -> String {
     let owner = &child.owner.object;
+    if child.is_of_console() {
+        return "remove the conflicting object, because the shared web console needs this name".to_owned();
+    }
     if child.kind != ChildKind::PersistentVolumeClaim {
         return format!("rename {owner}, or remove the conflicting object");
     }

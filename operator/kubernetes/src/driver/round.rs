@@ -94,7 +94,7 @@ impl<'a> Round<'a> {
             return Turn::Wait;
         }
         // Hold the StatefulSet back until everything that its pod needs has been written.
-        if child.kind == ChildKind::StatefulSet && self.incomplete.contains(object) {
+        if child.kind == ChildKind::StatefulSet && self.incomplete.contains(object) && !apply.changes_console() {
             return Turn::Wait;
         }
         if self.written.take(child) {
@@ -109,7 +109,7 @@ impl<'a> Round<'a> {
         }
         let key = BackoffKey::of_child(child);
         if !self.backoff.is_due(&key, &child.body.to_string(), self.now) {
-            self.incomplete.insert(object.clone());
+            self.note_missing(child);
             return Turn::Wait;
         }
         Turn::Write
@@ -126,7 +126,13 @@ impl<'a> Round<'a> {
 
     pub(super) fn record_failure(&mut self, child: &Child, error: &WriteError) {
         self.back_off(child, failure_status(&child.owner.object, error));
-        self.incomplete.insert(child.owner.object.clone());
+        self.note_missing(child);
+    }
+
+    fn note_missing(&mut self, child: &Child) {
+        if !child.kind.is_route() {
+            self.incomplete.insert(child.owner.object.clone());
+        }
     }
 
     fn back_off(&mut self, child: &Child, status: Option<(ObjectRef, Progress)>) {

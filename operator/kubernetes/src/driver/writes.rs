@@ -18,8 +18,8 @@ use super::state::Reconciliation;
 use super::{history, keys};
 use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
-use crate::child::Child;
-use crate::diff::{self, Apply, Deviation, Effect, LiveChildren, Writes};
+use crate::child::{Child, ChildKind};
+use crate::diff::{self, Apply, Delete, Deviation, Effect, LiveChildren, Writes};
 use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
@@ -137,6 +137,7 @@ impl Reconciliation<'_> {
         }
         let namespace = self.namespace.as_str();
         let mut round = Round::new(&mut self.backoff, &mut self.written, snapshot.now);
+        let mut outdated_console = None;
         for batch in batches(&mut writes.apply) {
             let mut due = vec![];
             for apply in batch {
@@ -173,12 +174,18 @@ impl Reconciliation<'_> {
                         warn!(%namespace, %object, "{error}");
                         context.metrics.count_failure(Failure::Child(kind, &error));
                         round.record_failure(&apply.child, &error);
+                        // A console that cannot get its new grants must not go on with the old ones.
+                        if apply.changes_console()
+                            && matches!(error, WriteError::Refused { .. } | WriteError::Forbidden { .. })
+                        {
+                            outdated_console = live.get(&(kind, apply.child.name.clone())).map(Delete::of);
+                        }
                     }
                 }
             }
         }
         let mut written = round.write_count();
-        for delete in &writes.delete {
+        for delete in writes.delete.iter().chain(&outdated_console) {
             let target = Target::of(Kind::Child(delete.kind));
             let deleted =
                 self.context
@@ -222,9 +229,23 @@ async fn apply_one(
         results.push(Deviation::of(child, &stored));
     }
     let known = live.get(&(child.kind, child.name.clone()));
-    let stored = context.writer.child_as_stored(namespace, child, known).await?;
+    let stored = context.writer.child_as_stored(namespace, child, known).await;
+    let stored = stored.map_err(|error| explain_missing_api(child.kind, error))?;
     results.push(Deviation::of(child, &stored));
     Ok(Effect::of(child, known, &results))
+}
+
+/// Replaces the API server's bare "404 page not found" for a kind that it does not serve.
+fn explain_missing_api(kind: ChildKind, error: WriteError) -> WriteError {
+    match error {
+        WriteError::Refused { why, .. } if kind == ChildKind::HttpRoute && why.starts_with("404") => {
+            WriteError::Missing {
+                what: "spec.console.httpRoute".to_owned(),
+                why: "this cluster has no Gateway API; install its CRDs, or use spec.console.ingress".to_owned(),
+            }
+        }
+        other => other,
+    }
 }
 
 fn describe_difference(apply: &Apply) -> String {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use althing_operator::name::{GroupName, NodeName};
-use althing_operator::plan::Ports;
+use althing_operator::plan::{Ports, console};
 use althing_operator::status::ObjectRef;
 use jiff::Timestamp;
 
@@ -42,6 +42,8 @@ pub struct LiveFacts {
     pub group_services: BTreeSet<GroupName>,
     /// The nodes that have a PodDisruptionBudget.
     pub budgets: BTreeSet<NodeName>,
+    /// The UID of the shared web console's ServiceAccount.
+    pub console_account: Option<String>,
 }
 
 /// A node's data volume, as its PersistentVolumeClaim describes it.
@@ -60,7 +62,11 @@ pub struct Volume {
 impl LiveFacts {
     /// Extracts the values from the existing objects of a namespace, skipping unreadable ones.
     pub fn of(live: &LiveChildren) -> Self {
-        let mut facts = Self::default();
+        let account = live.get(&(ChildKind::ServiceAccount, console::NAME.to_owned()));
+        let mut facts = Self {
+            console_account: account.map(|it| it.uid().to_owned()),
+            ..Self::default()
+        };
         for child in live.values() {
             if child.kind == ChildKind::Service
                 && let Some(ObjectRef::Group(group)) = child.owner()

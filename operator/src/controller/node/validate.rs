@@ -12,7 +12,7 @@ use crate::controller::certificate::Certificate;
 use crate::controller::{Hold, Outcome, backup, template};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
-use crate::plan::Container;
+use crate::plan::{Container, console};
 use crate::quantity;
 
 /// A Node whose spec has been parsed and validated. References to other objects are not checked yet.
@@ -58,6 +58,13 @@ pub struct OwnNodeSpec {
 pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
+    if name.as_str() == console::NAME {
+        return Err(Hold::field(
+            "metadata.name",
+            "the name of the shared web console",
+            "another name",
+        ));
+    }
     if spec.service_account_name.as_deref() == Some(name.as_str()) {
         let found = "the Node's own name, under which the operator creates a ServiceAccount";
         return Err(Hold::field("spec.serviceAccountName", found, "another name, or none"));

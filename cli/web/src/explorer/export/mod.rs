@@ -1,30 +1,30 @@
 //! Exports a filtered list of transactions or events as a file, newest first.
 //!
 //! The file is produced while the browser receives it, so an export holds only one batch of rows in memory. If it ends
-//! before the list does, the file says so, and where to continue. `rows` defines the columns, and `format` encodes them.
+//! before the list does, the file says so, and where to continue. `source` fetches the list, `rows` defines
+//! the columns, and `format` encodes them.
 
 mod format;
 mod rows;
+mod source;
 
 use std::time::{Duration, Instant};
 
 use althing_cli::describe_error;
 use althing_types::GroupId;
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use futures::StreamExt;
 use maud::{Markup, html};
 use tokio::sync::Semaphore;
 
 use self::format::{Encoder, Format, Incomplete};
-use self::rows::Row;
+pub(super) use self::source::Source;
+use self::source::{Batch, Reader};
 use super::filter::Mistake;
 use super::known::Memory;
-use super::view::recipients;
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::ledger::chain::{Chain, Position};
-use crate::ledger::listing::ListFilter;
-use crate::ledger::logs::{Scan, Step};
 use crate::page::Answer;
 use crate::t;
 use crate::words::number;
@@ -33,8 +33,9 @@ use crate::words::number;
 const ROWS_MAX: u64 = 1_000_000;
 /// The time after which an export fetches no further rows.
 const TIME_MAX: Duration = Duration::from_secs(30 * 60);
-/// The number of transactions that `althing_getTransactions` returns at most.
-const TRANSACTIONS_AT_ONCE: u64 = 100;
+
+/// The size from which a part of the file is sent before more rows are decoded.
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// The turns to fetch and encode a batch. All exports together have two, which bounds their memory and the load on the nodes.
 static TURNS: Semaphore = Semaphore::const_new(2);
@@ -44,25 +45,6 @@ static TURNS: Semaphore = Semaphore::const_new(2);
 pub(super) struct Export {
     format: Format,
     rows_max: u64,
-}
-
-/// The list that an export reads, and how far it has got.
-pub(super) enum Source {
-    Events(Scan),
-    Transactions {
-        filter: ListFilter,
-        /// The position before which the list continues, or `None` once it has ended.
-        remaining: Option<Position>,
-    },
-}
-
-impl Source {
-    fn remaining(&self) -> Option<Position> {
-        match self {
-            Self::Events(scan) => scan.remaining(),
-            Self::Transactions { remaining, .. } => *remaining,
-        }
-    }
 }
 
 impl Export {
@@ -106,7 +88,9 @@ impl Export {
             backend: chain.backend.clone(),
             memory: memory.clone(),
             group: chain.group.id,
-            source,
+            reader: Reader::new(source),
+            batch: Batch::default(),
+            last: None,
             encoder: Encoder::new(self.format, columns),
             rows_left: self.rows_max,
             began: Instant::now(),
@@ -144,79 +128,77 @@ struct Job {
     backend: Backend,
     memory: Memory,
     group: GroupId,
-    source: Source,
+    reader: Reader,
+    /// The fetched items that are not in the file yet. They are decoded one at a time, because that can expand them a lot.
+    batch: Batch,
     encoder: Encoder,
+    /// The position of the last row in the file.
+    last: Option<Position>,
     rows_left: u64,
     began: Instant,
 }
-
-/// The next rows of an export, and the reason why the rows after them cannot follow, if there is one.
-type Batch = (Vec<Row>, Option<String>);
 
 impl Job {
     /// Returns the next part of the file, and the job unless that part is the last.
     async fn next_chunk(mut self: Box<Self>) -> (Vec<u8>, Option<Box<Self>>) {
         let _turn = TURNS.acquire().await;
-        let before = self.source.remaining();
-        let (mut rows, mut obstacle, mut remaining) = match self.fetch().await {
-            Ok((rows, obstacle)) => (rows, obstacle, self.source.remaining()),
-            Err(error) => (vec![], Some(describe_error(&error)), before),
+        let mut chunk = self.encoder.rows(&[]);
+        let ending = if self.batch.items.is_empty() {
+            self.fetch().await
+        } else {
+            None
         };
-        if rows.len() as u64 > self.rows_left || (rows.len() as u64 == self.rows_left && remaining.is_some()) {
-            rows.truncate(self.rows_left as usize);
-            remaining = rows.last().map(|row| row.position);
-            obstacle = Some("the export has reached its limit of rows".to_owned());
+        while chunk.len() < CHUNK_BYTES
+            && self.rows_left > 0
+            && let Some(row) = self.batch.next_row()
+        {
+            self.last = Some(row.position);
+            self.rows_left -= 1;
+            chunk.extend(self.encoder.rows(&[row]));
         }
-        self.rows_left -= rows.len() as u64;
-        if obstacle.is_none() && remaining.is_some() && self.began.elapsed() > TIME_MAX {
-            obstacle = Some("the export has reached its limit of time".to_owned());
-        }
-        let mut chunk = self.encoder.rows(&rows);
-        if obstacle.is_none() && remaining.is_some() {
+        let is_cut = self.rows_left == 0 && !self.batch.items.is_empty();
+        let cut = is_cut.then(|| self.incomplete("the export has reached its limit of rows".to_owned(), self.last));
+        let Some(incomplete) = cut.map(Some).or(ending) else {
             return (chunk, Some(self));
-        }
-        let incomplete = obstacle.map(|reason| Incomplete {
-            reason,
-            next: remaining.map(|it| self.cx.address.with("before", Some(&it.to_string()))),
-        });
+        };
         chunk.extend(self.encoder.end(incomplete));
         (chunk, None)
     }
 
-    async fn fetch(&mut self) -> anyhow::Result<Batch> {
-        if self.source.remaining().is_none() {
-            return Ok((vec![], None));
-        }
-        let chain = Chain {
-            backend: &self.backend,
-            status: &self.cx.status,
-            group: self.cx.status.group(self.group).context("the group is unknown")?,
+    /// Fetches the next batch. If the file ends instead, it returns what the file lacks, if anything.
+    async fn fetch(&mut self) -> Option<Option<Incomplete>> {
+        let Some(before) = self.reader.remaining() else {
+            return Some(self.reader.gaps().map(|gaps| self.incomplete(gaps, None)));
         };
-        let pruned = |height| format!("no reachable node has the blocks up to {height}");
-        match &mut self.source {
-            Source::Events(scan) => match scan.step(chain).await? {
-                Step::Events(entries) => {
-                    let contracts = entries.iter().map(|it| it.log.address).collect();
-                    let known = self.memory.identify(chain, contracts).await?;
-                    Ok((entries.iter().map(|it| rows::of_event(&known, it)).collect(), None))
-                }
-                Step::Crowded(height) => {
-                    let reason =
-                        format!("block {height} has too many matching events; narrow the filter for that block");
-                    Ok((vec![], Some(reason)))
-                }
-                Step::Pruned(height) => Ok((vec![], Some(pruned(height)))),
-            },
-            Source::Transactions { filter, remaining } => {
-                let listing = filter.list(chain, *remaining, TRANSACTIONS_AT_ONCE).await?;
-                let known = self.memory.identify(chain, recipients(&listing.transactions)).await?;
-                *remaining = listing.next;
-                let missing = listing
-                    .is_pruned
-                    .then(|| "no reachable node has the older blocks".to_owned());
-                let rows = listing.transactions.iter().map(|it| rows::of_transaction(&known, it));
-                Ok((rows.collect(), missing))
-            }
+        let batch = async {
+            ensure!(
+                self.began.elapsed() <= TIME_MAX,
+                "the export has reached its limit of time"
+            );
+            let chain = Chain {
+                backend: &self.backend,
+                status: &self.cx.status,
+                group: self.cx.status.group(self.group).context("the group is unknown")?,
+            };
+            self.reader.next(chain, &self.memory).await
+        };
+        match batch.await {
+            Ok(batch) => self.batch = batch,
+            Err(error) => return Some(Some(self.incomplete(describe_error(&error), Some(before)))),
+        }
+        None
+    }
+
+    fn incomplete(&self, reason: String, before: Option<Position>) -> Incomplete {
+        // A file that has a link to its rest must still name the gaps in its own part.
+        let gaps = before.and_then(|_| self.reader.gaps());
+        Incomplete {
+            reason: [Some(reason), gaps]
+                .into_iter()
+                .flatten()
+                .collect::<Vec<_>>()
+                .join("; "),
+            next: before.map(|it| self.cx.address.with("before", Some(&it.to_string()))),
         }
     }
 }

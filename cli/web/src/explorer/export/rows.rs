@@ -9,7 +9,7 @@ use crate::explorer::view::moment;
 use crate::ledger::chain::{Position, Summary};
 use crate::ledger::logs::Entry;
 
-pub(super) const TRANSACTION_COLUMNS: [&str; 12] = [
+pub(super) const TRANSACTION_COLUMNS: [&str; 13] = [
     "time",
     "block",
     "index",
@@ -22,8 +22,9 @@ pub(super) const TRANSACTION_COLUMNS: [&str; 12] = [
     "function",
     "succeeded",
     "fiscoStatus",
+    "abiRegisteredBy",
 ];
-pub(super) const EVENT_COLUMNS: [&str; 13] = [
+pub(super) const EVENT_COLUMNS: [&str; 14] = [
     "time",
     "block",
     "index",
@@ -37,6 +38,7 @@ pub(super) const EVENT_COLUMNS: [&str; 13] = [
     "arguments",
     "topics",
     "data",
+    "abiRegisteredBy",
 ];
 
 /// The maximum size of an event's data that is decoded. An ABI from the chain can expand small data a great deal, and the
@@ -68,6 +70,7 @@ pub(super) fn of_transaction(known: &Known, transaction: &Summary) -> Row {
         json!(function),
         json!(transaction.fisco_status == 0),
         json!(transaction.fisco_status),
+        json!(transaction.to.and_then(|to| known.registrar(to))),
     ];
     let values = values.into();
     Row { position, values }
@@ -102,6 +105,7 @@ pub(super) fn of_event(known: &Known, entry: &Entry) -> Row {
         json!(decoded.map(arguments)),
         json!(log.topics),
         json!(log.data),
+        json!(known.registrar(log.address)),
     ];
     let values = values.into();
     Row { position, values }

@@ -64,9 +64,11 @@ impl Failure {
         match self {
             Self::Denied(code) => Some(printable(&shortened(code, 40))),
             Self::Token(Refusal {
-                reason: Reason::NoGrant,
+                reason: Reason::NoGrant { absent },
                 ..
-            }) => None,
+            }) => absent
+                .as_ref()
+                .map(|claim| format!("the ID token lacks the claim {claim}")),
             Self::Token(Refusal {
                 reason: Reason::Claim(name),
                 ..
@@ -128,7 +130,7 @@ impl Failure {
                 ask,
             ),
             Self::Token(Refusal {
-                reason: Reason::NoGrant,
+                reason: Reason::NoGrant { .. },
                 ..
             }) => (
                 StatusCode::FORBIDDEN,

@@ -18,6 +18,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_operator::plan::console::{Config, HEALTH_PATH};
+use althing_tokens::Provider;
+use anyhow::Context;
 use axum::http::header::{LOCATION, ORIGIN, SET_COOKIE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode};
@@ -55,8 +57,12 @@ pub(super) struct SignIn {
 }
 
 impl SignIn {
-    /// Creates the gate, and starts to fetch the provider's keys. Call it on a tokio runtime.
-    pub(super) fn new(config: Config, client_secret: PathBuf) -> anyhow::Result<Self> {
+    /// Creates the gate. Fails if the provider cannot be used, because nobody could sign in. The pod then ends, and the
+    /// Consortium's status shows why.
+    pub(super) async fn start(config: Config, client_secret: PathBuf) -> anyhow::Result<Self> {
+        Provider::discover(&config.provider)
+            .await
+            .context("spec.console.provider")?;
         let default_port = if config.url.starts_with("https://") {
             ":443"
         } else {

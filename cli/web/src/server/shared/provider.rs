@@ -127,7 +127,9 @@ impl RelyingParty {
             other => anyhow!(other).context("ask the provider for an ID token").into(),
         })?;
         let id_token = &tokens.extra_fields().id_token;
-        let person = self.authenticator.identify(id_token, &attempt.nonce, Timestamp::now());
+        let person = self
+            .authenticator
+            .identify(id_token, &self.issuer.audience, &attempt.nonce, Timestamp::now());
         person.await.map_err(Failure::Token)
     }
 

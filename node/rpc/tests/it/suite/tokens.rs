@@ -147,7 +147,7 @@ async fn token_gets_no_more_than_its_agency() {
     assert!(
         answer["error"]["message"]
             .to_string()
-            .contains("permission read of group 1"),
+            .contains("permission read of group 1 does not name this node's agency"),
         "{answer}"
     );
 }

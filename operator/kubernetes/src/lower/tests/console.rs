@@ -78,3 +78,20 @@ fn mistake_removes_the_console_and_nothing_else() {
         "{deleted:?}"
     );
 }
+
+#[test]
+fn foreign_object_gets_no_route_or_role_and_keeps_no_old_grant_in_force() {
+    let url = "https://ledger.bank.example";
+    let mut live = applied(&with_console(auditors_of(&["group-1"]), url).children());
+    let after = with_console(auditors_of(&["group-2"]), url);
+    let mut foreign = after.child(ChildKind::Service, NAME);
+    foreign.body["metadata"] = json!({"name": NAME});
+    live.extend(applied(&[foreign]));
+    live.retain(|(kind, _), _| !kind.is_route() && *kind != ChildKind::RoleBinding);
+    let written = writes(&after.children(), &live).apply;
+    let written = written
+        .iter()
+        .filter(|it| it.child.is_of_console())
+        .map(|it| it.child.kind);
+    assert_eq!(Vec::from_iter(written), [ChildKind::StatefulSet]);
+}
