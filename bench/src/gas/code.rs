@@ -2,9 +2,10 @@
 
 use alloy_primitives::{Bytes, U256, hex, uint};
 
-/// The name of the case whose contract has most of the ledger's words, in slots as scattered as those of a mapping.
-pub(super) const SCATTERED: &str = "SLOAD of scattered words";
-/// The odd factor by which that case turns a number into a slot. It is 2²⁵⁶ divided by the golden ratio.
+/// The code of the contract that has most of the ledger's words, in slots as scattered as those of a mapping. It
+/// delegates to the address in its input: PUSH0 four times, PUSH0, CALLDATALOAD, GAS, DELEGATECALL, STOP.
+pub(super) const LARGE_CONTRACT: [u8; 9] = hex!("5f5f5f5f5f355af400");
+/// The odd factor that turns a number into a slot of that contract. It is 2²⁵⁶ divided by the golden ratio.
 pub(super) const SCATTER: U256 = uint!(0x9e3779b97f4a7c15f39cc0605cedc8341082276bf3a27251f86c6a11d0c18e95_U256);
 
 /// One operation.
@@ -13,6 +14,8 @@ pub(super) struct Case {
     pub(super) code: Bytes,
     /// Whether it reads words of its own storage.
     pub(super) reads_words: bool,
+    /// Whether it runs on the storage of [`LARGE_CONTRACT`].
+    pub(super) is_scattered: bool,
     /// It ends when less gas than this is left.
     pub(super) left: u64,
 }
@@ -43,6 +46,7 @@ impl Case {
             name: name.to_owned(),
             code: code.into(),
             reads_words: false,
+            is_scattered: false,
             left: u32::from_be_bytes(left).into(),
         }
     }
@@ -70,6 +74,16 @@ fn counting(name: &str, body: &[u8]) -> Case {
     let body = [body, &hex!("600101")].concat();
     // Beyond the addresses of precompiled contracts: PUSH2 0x8000.
     Case::new(name, &[0x61, 0x80, 0], &body)
+}
+
+/// Like [`counting`], but turns the number into a slot of [`LARGE_CONTRACT`] first. `body` takes the slot from the stack.
+fn scattered(name: &str, body: &[u8]) -> Case {
+    // DUP1, PUSH32, MUL
+    let body = [&hex!("807f")[..], &SCATTER.to_be_bytes::<32>(), &hex!("02"), body].concat();
+    Case {
+        is_scattered: true,
+        ..counting(name, &body)
+    }
 }
 
 /// Fills 512 KiB of memory, after a STOP, with hashes masked to BLOCKHASH and PUSH1: the search for jump destinations cannot predict them.
@@ -206,11 +220,10 @@ pub(super) fn cases() -> Vec<Case> {
         counting("EXTCODEHASH of new accounts", &hex!("803f50")),
         counting("CALL of new accounts", &hex!("5f5f5f5f5f855af150")),
         counting("SLOAD of new words", &hex!("805450")).reading(),
-        // DUP1, PUSH32, MUL, SLOAD, POP
-        counting(
-            SCATTERED,
-            &[&hex!("807f")[..], &SCATTER.to_be_bytes::<32>(), &hex!("025450")].concat(),
-        ),
+        scattered("SLOAD of scattered words", &hex!("5450")),
+        // GAS, SWAP1, SSTORE. The second one inverts the slot first, which gives an unused one.
+        scattered("SSTORE over scattered words", &hex!("5a9055")),
+        scattered("SSTORE between scattered", &hex!("195a9055")),
         counting("SLOAD of empty words", &hex!("80195450")),
         counting("SSTORE of new words", &hex!("808055")),
         counting("SSTORE over words", &hex!("5a8155")).reading(),

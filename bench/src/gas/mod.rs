@@ -29,7 +29,7 @@ use clap::Args;
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::report;
-use code::{Case, SCATTER, SCATTERED};
+use code::{Case, LARGE_CONTRACT, SCATTER};
 
 /// Time allowed for one block: a quarter of a three-second round.
 const BUDGET: Duration = Duration::from_millis(750);
@@ -38,6 +38,8 @@ const GIVEN_UP: Duration = Duration::from_secs(10);
 /// The gas of the run that compares a case's gas with its work.
 const TRIAL_GAS: u64 = 500_000;
 const SENDER: Address = Address::repeat_byte(0xac);
+/// The address of [`LARGE_CONTRACT`].
+const LARGE: Address = Address::repeat_byte(0xad);
 
 /// Options of the gas benchmark.
 #[derive(Clone, Debug, Args)]
@@ -86,7 +88,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
         mimalloc::collect(true);
         for (number, case) in cases.iter().enumerate() {
             let took = fixture
-                .fills_a_block(number, case.left)
+                .fills_a_block(number, case)
                 .with_context(|| case.name.clone())?;
             let is_over = took.total() > BUDGET;
             over += usize::from(is_over);
@@ -229,18 +231,19 @@ impl Fixture {
         let rules = Rules::of_genesis(&genesis, Arc::clone(&suite))?;
         let mut changes = state_with_rights(&genesis, &rules, cases)?;
         tables::add_rows(&genesis, &rules, &mut changes, tables::ROWS)?;
-        for (number, case) in cases.iter().enumerate() {
-            let code_hash = keccak256(&case.code);
+        let programs = cases.iter().enumerate();
+        let programs = programs.map(|(number, case)| (address(number), case.code.clone()));
+        for (address, code) in programs.chain([(LARGE, LARGE_CONTRACT.into())]) {
+            let code_hash = keccak256(&code);
             let account = Account {
                 nonce: 1,
                 balance: U256::from(1),
                 code_hash,
             };
-            changes.accounts.insert(address(number), Some(account));
-            changes.code.insert(code_hash, case.code.clone());
+            changes.accounts.insert(address, Some(account));
+            changes.code.insert(code_hash, code);
         }
-        let large = address(cases.iter().position(|case| case.name == SCATTERED).unwrap_or(0));
-        let scattered = |word: u64| ((large, U256::from(word).wrapping_mul(SCATTER)), U256::from(word + 1));
+        let scattered = |word: u64| ((LARGE, U256::from(word).wrapping_mul(SCATTER)), U256::from(word + 1));
         changes.storage.extend((0..words).map(scattered));
         for number in (0..cases.len()).filter(|number| cases[*number].reads_words) {
             let words = (1..200_000_u64).map(|word| ((address(number), U256::from(word)), U256::from(word)));
@@ -264,20 +267,21 @@ impl Fixture {
         })
     }
 
-    /// Executes a block with one transaction that does it until `left` gas is left.
-    fn fills_a_block(&self, case: usize, left: u64) -> anyhow::Result<BlockTiming> {
+    /// Executes a block with one transaction that does it until the case's `left` gas is left.
+    fn fills_a_block(&self, number: usize, case: &Case) -> anyhow::Result<BlockTiming> {
+        // A delegating contract keeps a 64th of its gas.
+        let (to, input, left) = if case.is_scattered {
+            (LARGE, address(number).into_word().to_vec(), case.left + case.left / 63)
+        } else {
+            (address(number), Vec::new(), case.left)
+        };
         let genesis = self.ledger.genesis();
         let block = context(genesis, 1);
         let state = self.ledger.state_latest();
         let nonce = state.account(&SENDER)?.map_or(0, |account| account.nonce);
         let with_gas = |gas: u64| {
-            transaction(
-                genesis,
-                nonce,
-                TxKind::Call(address(case)),
-                vec![],
-                gas.min(genesis.gas_limit),
-            )
+            let gas = gas.min(genesis.gas_limit);
+            transaction(genesis, nonce, TxKind::Call(to), input.clone(), gas)
         };
         let used = RandomIds::default();
         let cancel = AtomicBool::new(false);

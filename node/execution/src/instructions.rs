@@ -70,7 +70,7 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     })?;
     if let Some(change) = WordChange::paid_with(before - interpreter.gas.remaining()) {
         host.chain.meter.discount(change.gas());
-        host.chain.meter.count(change.work(host.chain.state));
+        host.chain.meter.count(WordChange::work(host.chain.state));
     }
     Ok(())
 }

@@ -93,7 +93,7 @@ pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
 /// block's limit, so that one transaction cannot fill a block.
 pub(crate) const CODE_BYTES_OF_ONE: u64 = 6 << 20;
 
-/// The kind of a transaction's first write to a storage slot, which determines its cost.
+/// The kind of a transaction's first write to a storage slot, which determines its gas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WordChange {
     /// The slot was zero before the write.
@@ -118,13 +118,14 @@ impl WordChange {
             .find(|change| gas >= change.gas())
     }
 
-    /// Returns the work (metered execution time) that is counted for this storage write instead of [`Self::gas`]. It is
-    /// higher with a trie, where the slot's whole path is hashed and rewritten.
-    pub(crate) const fn work(self, state: StateKind) -> u64 {
-        match (state, self) {
-            (StateKind::Storage, _) => 1_000,
-            (StateKind::Mpt, Self::New) => 19_900,
-            (StateKind::Mpt, Self::Overwrite) => 10_000,
+    /// Returns the work (metered execution time) that is counted for a storage write instead of [`Self::gas`].
+    ///
+    /// With a trie, the slot's whole path is read, hashed and rewritten. In a contract with ten million slots, about four
+    /// nodes of that path come from the disk, whether the slot is new or not.
+    pub(crate) const fn work(state: StateKind) -> u64 {
+        match state {
+            StateKind::Storage => 1_000,
+            StateKind::Mpt => 40_000,
         }
     }
 }

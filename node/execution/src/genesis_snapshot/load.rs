@@ -142,7 +142,7 @@ impl Chunk {
     pub(crate) fn work(&self, state: StateKind) -> u64 {
         let writes: usize = self.entries.iter().map(Entry::writes).sum();
         // The bytes are hashed for the proof, and again as code or rows.
-        (writes as u64 + 2) * (READ_WORK + WordChange::New.work(state))
+        (writes as u64 + 2) * (READ_WORK + WordChange::work(state))
             + self.bytes as u64 * BYTE_WORK
             + 2 * hash_work(self.bytes)
     }

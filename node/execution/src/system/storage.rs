@@ -180,7 +180,7 @@ impl Storage<'_, '_> {
             WordChange::Overwrite
         };
         if let Some(budget) = &mut self.budget {
-            budget.charge_apart(change.gas(), change.work(self.context.chain.state))?;
+            budget.charge_apart(change.gas(), WordChange::work(self.context.chain.state))?;
         }
         let journal = self.context.journal_mut();
         journal.sstore(contract, slot, word).map_err(|error| error.0)?;

@@ -397,7 +397,7 @@ fn work_of_a_write_depends_on_the_form_of_state() {
     let read = 5_900;
     for (form, work) in [
         (StateKind::Storage, [1_000, 1_000 + read]),
-        (StateKind::Mpt, [19_900, 10_000 + read]),
+        (StateKind::Mpt, [40_000, 40_000 + read]),
     ] {
         let executed = execute_block(
             &rules().with_state(form),
